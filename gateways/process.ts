@@ -3,11 +3,13 @@
 // is closed.
 
 import { Socket } from 'node:net'
+import { limitKeptMemory, pageDiscarder } from '../shared/allocator.ts'
 import { Bridge } from '../shared/bus/bridge.ts'
 import { createBridgedStart } from '../shared/bus/bridge-memory.ts'
 import type { BridgeMeta, BridgeStart } from '../shared/bus/bridge-wire.ts'
 import { decodeBridgeStart, silentNodeExitCode } from '../shared/bus/bridge-wire.ts'
 import { Doorbell } from '../shared/bus/doorbell.ts'
+import { IdleSlabs } from '../shared/bus/idle-slabs.ts'
 import { criticalMemoryBit, NodeWord, severeDiskBit } from '../shared/bus/link.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../shared/bus/mail.ts'
 import { setWallOffset } from '../shared/bus/wall-clock.ts'
@@ -20,6 +22,7 @@ import { planServices } from './services.ts'
 
 const bridgeDescriptor = 3
 const readBytes = 256 * 1024
+const idleLookMs = 1000
 const fullArenaSecondsMax = 3
 
 // Ctrl-C in a terminal reaches every process of the group. This one waits until the core tells it
@@ -54,6 +57,7 @@ void run()
 async function run(): Promise<void> {
   const { start, rest } = await readStart()
   const local = createBridgedStart(start)
+  limitKeptMemory(start.arenaBytes, process.env)
   const services = planServices(local.protocols, local.settings as Config)
   const mailbox: GatewayMail[] = []
   let gateway: Gateway | undefined
@@ -100,6 +104,8 @@ async function run(): Promise<void> {
   for (const mail of mailbox) gateway.onMail(mail)
   watchArena(gateway)
   limitHeapGrowth()
+  const idleSlabs = new IdleSlabs(gateway.loop.port.arena, pageDiscarder())
+  setInterval(() => idleSlabs.look(performance.now(), false), idleLookMs)
 }
 
 /**

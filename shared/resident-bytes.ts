@@ -3,9 +3,6 @@
 /** `readFileSync` of `node:fs`, which this folder does not import. */
 export type ReadFile = (path: string, encoding: 'latin1') => string
 
-/** About so much of the mapped files is the code of Node.js, which has to stay in memory. */
-const programBytes = 64 * 1024 * 1024
-
 let last = 0
 
 /** The resident set without the page cache in it. While no file descriptor is left, this is the last known size. */
@@ -19,11 +16,11 @@ export function residentBytes(read: ReadFile): number {
 }
 
 /**
- * LMDB maps its files, so each retained message that was ever read is in the resident set. The system takes those
- * pages back when it needs them, but not before, so they would keep a memory alarm on.
+ * The code of Node.js is in the resident set, and each retained message that was ever read, since LMDB maps its files.
+ * The system takes those pages back when it needs them, but not before, so they would keep a memory alarm on.
  */
 function cachedBytes(read: ReadFile): number {
   if (process.platform !== 'linux') return 0
   const kibibytes = /^RssFile:\s+(\d+)/m.exec(read('/proc/self/status', 'latin1'))?.[1] ?? 0
-  return Math.max(0, Number(kibibytes) * 1024 - programBytes)
+  return Number(kibibytes) * 1024
 }

@@ -172,6 +172,8 @@ function withConfigOptions(command: Command): Command {
 export async function start(options: ConfigOptions): Promise<RunningNode | undefined> {
   const loaded = await load(options)
   if (loaded === undefined) return undefined
+  const { limitAllocator } = await import('../supervisor/memory-plan.ts')
+  limitAllocator(loaded.config)
   if (isClustered(loaded.config)) {
     dropEarlyThread()
     return (await loadCluster()).runClusterNode(loaded)

@@ -1,7 +1,9 @@
 // Raises and clears the alarms of a node, which block publishers while memory or disk run short.
 
 import { readFileSync } from 'node:fs'
+import { pageDiscarder } from '../../shared/allocator.ts'
 import type { Arena } from '../../shared/bus/arena.ts'
+import { IdleSlabs } from '../../shared/bus/idle-slabs.ts'
 import { Alarm, NodeWord } from '../../shared/bus/link.ts'
 import { shardGroups } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
@@ -11,7 +13,8 @@ import { freeBytes } from '../store/files/free-space.ts'
 import type { DiskSample } from './disk-watch.ts'
 import { DiskShortage, DiskWatch, diskShortage, needsSmallLogs } from './disk-watch.ts'
 import { availableBytes, criticalBytes } from './memory-plan.ts'
-import { MemoryWatch } from './memory-watch.ts'
+import type { MemorySample } from './memory-watch.ts'
+import { MemoryWatch, otherBytes, usedBytes } from './memory-watch.ts'
 
 export interface AlarmOptions {
   readonly config: Config
@@ -43,6 +46,7 @@ const sampleMsMin = 25
 const growthBytesPerMsMax = 2 * 1024 * 1024
 /** Garbage is collected each time that the memory was high in so many samples in a row. */
 const samplesPerCollection = 8
+const garbageBytesMin = 8 * 1024 * 1024
 
 export class Alarms {
   /** See DiskSample. */
@@ -56,6 +60,10 @@ export class Alarms {
   private readonly words: Int32Array
   private readonly events: AlarmEvents
   private readonly memoryWatch: MemoryWatch
+  private readonly idleSlabs: IdleSlabs
+  private ownIdleSlabs = 0
+  /** The lowest `otherBytes` since garbage was collected. What the start has left behind counts as growth. */
+  private leastOtherBytes = 0
   private readonly criticalBytes: number
   private readonly diskWatch: DiskWatch
   /** The system was asked how much of the disk is free, and has not answered yet. */
@@ -75,6 +83,7 @@ export class Alarms {
     this.words = new Int32Array(nodeWords)
     this.events = events
     this.memoryWatch = new MemoryWatch(options.watermarkBytes, shardGroups(options.config))
+    this.idleSlabs = new IdleSlabs(arena, pageDiscarder())
     this.criticalBytes = criticalBytes(options.watermarkBytes, availableBytes(options.config))
     this.diskWatch = new DiskWatch(options.diskLimitBytes)
   }
@@ -113,18 +122,14 @@ export class Alarms {
   /** An early look ends no alarm, or one would begin and end many times a second near the watermark. */
   private watchMemory(isEarly = false): void {
     const { memoryNeighbours } = this.options
-    const sample = {
-      residentBytes: residentBytes(readFileSync),
-      slabsUsed: this.arena.used(),
-      slabsTouched: this.arena.slabsUpToHighestUsed(),
-      idleElsewhere: memoryNeighbours?.idleSlabs() ?? 0,
-    }
+    const sample = this.sampleMemory()
     const change = isEarly && this.isMemoryHigh ? undefined : this.memoryWatch.look(sample)
-    const usedBytes = this.memoryWatch.usedBytes(sample)
-    this.setFlag(NodeWord.criticalMemory, usedBytes > this.criticalBytes)
-    this.planEarlyLook(usedBytes)
+    this.setFlag(NodeWord.criticalMemory, sample.residentBytes > this.criticalBytes)
+    this.arena.setRoom(this.memoryWatch.roomBytes(sample), this.criticalBytes - otherBytes(sample))
+    this.planEarlyLook(usedBytes(sample))
+    this.collectIfGrown(sample)
     this.isMemoryHigh = change ?? this.isMemoryHigh
-    memoryNeighbours?.tell(this.memoryWatch.idleSlabs, this.isMemoryHigh)
+    memoryNeighbours?.tell(this.ownIdleSlabs, this.isMemoryHigh)
     if (change === undefined) return
     const { config, log, watermarkBytes } = this.options
     const groups = shardGroups(config)
@@ -143,11 +148,32 @@ export class Alarms {
     else log.info(`memory alarm cleared: less than ${amount}`)
   }
 
+  private sampleMemory(): MemorySample {
+    const { watermarkBytes, memoryNeighbours } = this.options
+    const isBeyond = residentBytes(readFileSync) > watermarkBytes
+    this.ownIdleSlabs = this.idleSlabs.look(performance.now(), isBeyond)
+    return {
+      residentBytes: residentBytes(readFileSync),
+      slabsUsed: this.arena.used(),
+      slabsIdle: this.ownIdleSlabs + (memoryNeighbours?.idleSlabs() ?? 0),
+    }
+  }
+
+  /** Garbage should raise no alarm, so it is collected when as much again would reach the watermark. */
+  private collectIfGrown(sample: MemorySample): void {
+    const other = otherBytes(sample)
+    this.leastOtherBytes = Math.min(this.leastOtherBytes, other)
+    const free = this.options.watermarkBytes - usedBytes(sample)
+    if (this.isMemoryHigh || other - this.leastOtherBytes < Math.max(free, garbageBytesMin)) return
+    this.leastOtherBytes = other
+    this.events.collectGarbage()
+  }
+
   /** In a small container, all memory could be gone before the next regular look. */
-  private planEarlyLook(usedBytes: number): void {
+  private planEarlyLook(used: number): void {
     clearTimeout(this.earlyLook)
-    const next = [this.options.watermarkBytes, this.criticalBytes].find((at) => at >= usedBytes)
-    const ms = next === undefined ? sampleMs : (next - usedBytes) / growthBytesPerMsMax
+    const next = [this.options.watermarkBytes, this.criticalBytes].find((at) => at >= used)
+    const ms = next === undefined ? sampleMs : (next - used) / growthBytesPerMsMax
     if (ms < sampleMs)
       this.earlyLook = setTimeout(() => this.watchMemory(true), Math.max(sampleMsMin, ms))
   }

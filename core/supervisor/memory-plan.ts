@@ -1,6 +1,7 @@
 // Decides how much memory the node may use, and how large the arena for messages is.
 
 import { totalmem } from 'node:os'
+import { limitKeptMemory } from '../../shared/allocator.ts'
 import type { ArenaMemory } from '../../shared/bus/arena.ts'
 import { createArena } from '../../shared/bus/arena.ts'
 import type { Config } from '../../shared/config/schema.ts'
@@ -24,11 +25,13 @@ export function availableBytes(config: Config): number {
 
 /** How large the heap of one thread may grow; core/main.ts repeats this. */
 export function heapLimits(config: Config): HeapLimits {
-  const mebibytes = availableBytes(config) / 2 ** 20
+  const available = availableBytes(config)
+  const critical = criticalBytes(highWatermarkBytes(config, available), available)
+  const mebibytes = available / 2 ** 20
   return {
     // The limit of Node.js is at most half of the memory, and at most 4 GB, so a full heap would end the node before
-    // the default watermark could block publishers.
-    maxOldGenerationSizeMb: 0.75 * mebibytes,
+    // the watermark could block publishers.
+    maxOldGenerationSizeMb: Math.max(0.75 * mebibytes, critical / 2 ** 20),
     // Node.js allows four times as much, which a burst of connections fills.
     maxYoungGenerationSizeMb: Math.min(48, (3 * mebibytes) / 256),
   }
@@ -40,6 +43,11 @@ export function highWatermarkBytes(config: Config, available: number): number {
   return absolute > 0
     ? absolute
     : Math.floor(config['vm_memory_high_watermark.relative'] * available)
+}
+
+/** Has to be called once for the process of a node. */
+export function limitAllocator(config: Config): void {
+  limitKeptMemory(highWatermarkBytes(config, availableBytes(config)), process.env)
 }
 
 /** Beyond so many bytes the node would soon run out of memory: a quarter of the way from the watermark to the end. */

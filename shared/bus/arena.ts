@@ -13,6 +13,10 @@ export const slabBytes: number = 2 * 1024 * 1024
  */
 export const spareSlabs = 16
 
+const wordsBehindSlabs = 4
+/** The owner of a free slab during `whileFree`. */
+const borrowed = -1
+
 /** The shared memory of an arena. Each thread gets it at its start and makes an `Arena` from it. */
 export interface ArenaMemory {
   readonly slabBytes: number
@@ -31,7 +35,7 @@ export function createArena(bytes: number, slabSize: number = slabBytes): ArenaM
   return {
     slabBytes: slabSize,
     data: new SharedArrayBuffer(slabs * slabSize),
-    owners: new SharedArrayBuffer((slabs + 2) * 4),
+    owners: new SharedArrayBuffer((slabs + wordsBehindSlabs) * 4),
     generations: new SharedArrayBuffer(slabs * 4),
   }
 }
@@ -47,7 +51,7 @@ export class Arena {
   readonly slabBytes: number
   private readonly data: SharedArrayBuffer
   // For each slab: 0 if it is free, else the number of the link that writes to it. Behind them, one
-  // word with the number of slabs in use, and one that is 1 while somebody waits for a slab.
+  // word with the number of slabs in use, one that is 1 while somebody waits for a slab, and two for `setRoom`.
   private readonly owners: Int32Array
   private readonly generations: Int32Array
   private readonly slabs: (Buffer | undefined)[]
@@ -59,7 +63,7 @@ export class Arena {
     this.data = memory.data
     this.owners = new Int32Array(memory.owners)
     this.generations = new Int32Array(memory.generations)
-    this.slabCount = this.owners.length - 2
+    this.slabCount = this.owners.length - wordsBehindSlabs
     this.slabs = new Array<Buffer | undefined>(this.slabCount).fill(undefined)
     this.views = new Array<ByteView | undefined>(this.slabCount).fill(undefined)
   }
@@ -86,12 +90,18 @@ export class Arena {
       Atomics.store(this.owners, this.slabCount + 1, 1)
       return -1
     }
-    for (let i = 0; i < this.slabCount; i++) {
-      if (Atomics.load(this.owners, i) !== 0) continue
-      if (Atomics.compareExchange(this.owners, i, 0, owner) === 0) {
-        Atomics.add(this.owners, this.slabCount, 1)
-        Atomics.add(this.generations, i, 1)
-        return i
+    // A borrowed slab is back in a moment, and nobody would wake who waits for it.
+    for (let isAnyBorrowed = true; isAnyBorrowed;) {
+      isAnyBorrowed = false
+      for (let i = 0; i < this.slabCount; i++) {
+        const found =
+          Atomics.load(this.owners, i) || Atomics.compareExchange(this.owners, i, 0, owner)
+        if (found === 0) {
+          Atomics.add(this.owners, this.slabCount, 1)
+          Atomics.add(this.generations, i, 1)
+          return i
+        }
+        isAnyBorrowed ||= found === borrowed
       }
     }
     Atomics.store(this.owners, this.slabCount + 1, 1)
@@ -128,16 +138,40 @@ export class Arena {
     return Atomics.load(this.owners, this.slabCount)
   }
 
-  /** One more than the number of the highest slab in use; 0 if none is. */
-  slabsUpToHighestUsed(): number {
-    // Slabs are taken from the bottom, so the search ends long before the tens of thousands that are free.
-    let extent = 0
-    for (let slab = 0, found = 0; slab < this.slabCount && found < this.used(); slab++) {
-      if (this.owner(slab) === 0) continue
-      found++
-      extent = slab + 1
+  /** Calls `use` with the bytes of a slab, which nobody can take meanwhile. False if it is not free. */
+  whileFree(index: number, use: (bytes: Buffer) => void): boolean {
+    if (Atomics.compareExchange(this.owners, index, 0, borrowed) !== 0) return false
+    try {
+      use(this.slab(index))
+    } finally {
+      Atomics.store(this.owners, index, 0)
     }
-    return extent
+    return true
+  }
+
+  /** Tells all threads what the rest of the process leaves for slabs: until the alarm, and until memory is critical. */
+  setRoom(bytes: number, criticalBytes: number): void {
+    const slabsOf = (room: number): number => Math.max(1, Math.floor(room / this.slabBytes))
+    Atomics.store(this.owners, this.slabCount + 2, slabsOf(bytes))
+    Atomics.store(this.owners, this.slabCount + 3, slabsOf(criticalBytes))
+  }
+
+  /** See `setRoom`. Both include the slabs in use, and are `Infinity` if nobody watches the memory. */
+  roomBytes(): number {
+    return this.bytesAt(this.slabCount + 2)
+  }
+
+  criticalRoomBytes(): number {
+    return this.bytesAt(this.slabCount + 3)
+  }
+
+  /** What is left of `roomBytes`; negative beyond it. */
+  freeBytes(): number {
+    return this.roomBytes() - this.used() * this.slabBytes
+  }
+
+  private bytesAt(word: number): number {
+    return Atomics.load(this.owners, word) * this.slabBytes || Number.POSITIVE_INFINITY
   }
 
   private open(index: number): Buffer {

@@ -1,20 +1,14 @@
 // A node starts new threads each time that it leads. What the earlier ones leave behind counts for its memory alarm.
 
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { connect } from 'amqplib'
 import { expect, onTestFinished, test } from 'vitest'
 import { canInspectProcesses, ownResidentBytes } from '../support/process-tree.ts'
-import { root } from '../support/source-tree.ts'
 import type { TestNode } from './cluster.ts'
 import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
 
 const isLongForm = process.env['CLUSTER_LONG'] !== undefined
 const turns = 8
-
-function mallocVariablesOfService(): Record<string, string> {
-  const unit = readFileSync(`${root}.packaging/warren.service`, 'utf8')
-  return Object.fromEntries([...unit.matchAll(/(MALLOC_\w+)=(\d+)/g)].map((each) => each.slice(1)))
-}
 
 async function refillQueues({ url }: TestNode): Promise<void> {
   const connection = await connect(url)
@@ -45,8 +39,14 @@ test.runIf(isLongForm && canInspectProcesses && hasNatsServer())(
   async () => {
     const cluster = new TestCluster()
     onTestFinished(() => cluster.remove())
-    await cluster.plan({ settings: [...busyMachineSettings, 'cluster.leaders=1', 'shards=4'] })
-    for (const node of cluster.nodes) node.env = mallocVariablesOfService()
+    await cluster.plan({
+      settings: [
+        ...busyMachineSettings,
+        'cluster.leaders=1',
+        'shards=4',
+        'total_memory_available_override_value=2GiB',
+      ],
+    })
     await cluster.start()
     const [node, other, third] = await cluster.healthy()
     await node.api(`/nodes/${third.name}/drain`, 'PUT')

@@ -59,7 +59,7 @@ test('a node that leads any group cannot leave', () => {
 
 test('the messages of one group may take only its share of the watermark, which its arena has room for', () => {
   const watch = new MemoryWatch(300 * slabBytes, 3)
-  const look = (slabsUsed: number) => watch.look({ residentBytes: 0, slabsUsed, slabsTouched: 0 })
+  const look = (slabsUsed: number) => watch.look({ residentBytes: 0, slabsUsed, slabsIdle: 0 })
   expect([100, 101, 100].map(look)).toEqual([undefined, true, false])
 })
 
@@ -71,8 +71,7 @@ test('the free slabs of one broker do not keep another on the same node in a mem
     watch.look({
       residentBytes: 200 * slabBytes,
       slabsUsed: 0,
-      slabsTouched: 0,
-      idleElsewhere: one.idleSlabs(),
+      slabsIdle: one.idleSlabs(),
     })
   other.tell(0, true)
   expect([look(), memory.isHigh]).toEqual([true, true])

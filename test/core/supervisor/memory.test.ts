@@ -45,17 +45,17 @@ describe('the memory plan', () => {
 describe('the memory watch', () => {
   test('raises above the watermark and clears below it, once each', () => {
     const watch = new MemoryWatch(gib)
-    const sample = { slabsUsed: 0, slabsTouched: 0 }
+    const sample = { slabsUsed: 0, slabsIdle: 0 }
     expect(watch.look({ residentBytes: gib - 1, ...sample })).toBeUndefined()
     expect(watch.look({ residentBytes: gib + 1, ...sample })).toBe(true)
     expect(watch.look({ residentBytes: gib + 2, ...sample })).toBeUndefined()
     expect(watch.look({ residentBytes: gib - 1, ...sample })).toBe(false)
   })
 
-  test('clears when a backlog is consumed although its pages stay resident', () => {
+  test('clears when a backlog is consumed on a system that keeps its pages resident', () => {
     const watch = new MemoryWatch(gib)
     const residentBytes = gib + 100 * slabBytes
-    expect(watch.look({ residentBytes, slabsUsed: 600, slabsTouched: 600 })).toBe(true)
-    expect(watch.look({ residentBytes, slabsUsed: 10, slabsTouched: 12 })).toBe(false)
+    expect(watch.look({ residentBytes, slabsUsed: 600, slabsIdle: 0 })).toBe(true)
+    expect(watch.look({ residentBytes, slabsUsed: 10, slabsIdle: 590 })).toBe(false)
   })
 })
