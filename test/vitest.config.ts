@@ -36,7 +36,7 @@ const simulated = ['test/{core/store,shared,sim}/**/*.test.ts']
 const heavy = [
   'test/attack/*.test.ts',
   'test/cluster/{hung-leader,leaders,low-disks,open-files,standby,transient}.test.ts',
-  'test/durability/{alarms,critical-memory,descriptor-budget,lasting-alarms}.test.ts',
+  'test/durability/{alarms,critical-memory,descriptor-budget,lasting-alarms,small-container}.test.ts',
   'test/links/faults.test.ts',
   'test/supervisor/stalled-consumers.test.ts',
 ]

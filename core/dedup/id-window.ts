@@ -85,6 +85,15 @@ export class IdWindow {
     this.onForgotten(seen)
   }
 
+  /** Forgets all ids that have expired, which look-ups do only a few at a time. Returns how many it has looked at. */
+  forgetExpired(now: number): number {
+    if (this.swept === undefined) return 0
+    const { size } = this.ids
+    for (const seen of this.ids.values()) if (seen.expiresAt <= now) this.forget(seen)
+    if (this.ids.size < size) [this.swept, this.oldest] = [this.ids.values(), undefined]
+    return size
+  }
+
   /** All ids, oldest first. */
   all(): SeenId[] {
     return [...this.ids.values()]

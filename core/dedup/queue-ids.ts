@@ -129,6 +129,11 @@ export class QueueIds implements JournalOwner {
     return this.window.size()
   }
 
+  /** See IdWindow. */
+  forgetExpired(): number {
+    return this.window.forgetExpired(this.context.clock.now)
+  }
+
   destroy(): void {
     this.journal?.delete()
   }

@@ -97,6 +97,11 @@ export class DeduplicatingExchange implements JournalOwner {
     else if (this.window.find(seen.id, this.context.clock.now) === seen) this.journal?.add(seen)
   }
 
+  /** See IdWindow. */
+  forgetExpired(): number {
+    return this.window.forgetExpired(this.context.clock.now)
+  }
+
   destroy(): void {
     this.journal?.delete()
     this.journal = undefined

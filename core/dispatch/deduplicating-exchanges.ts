@@ -46,6 +46,11 @@ export class DeduplicatingExchanges {
     this.firsts = Array.from({ length: state.shards }, () => new Map())
   }
 
+  /** See IdWindow. */
+  forgetExpired(): number {
+    return this.exchanges.values().reduce((sum, exchange) => sum + exchange.forgetExpired(), 0)
+  }
+
   /** Applies the deduplication settings of an exchange, which may be new, changed or removed. */
   configure(record: ExchangeRecord): void {
     const { deduplication } = record

@@ -5,6 +5,7 @@
 import type { Arena } from '../../shared/bus/arena.ts'
 import type { SlabReclaimer } from '../../shared/bus/slab-reclaimer.ts'
 import { EntryFlag, entryWords, extentWords } from '../../shared/bus/wire.ts'
+import { idleCapacityMax } from '../../shared/bytes/empty.ts'
 import { readTimestamp } from '../../shared/message/timestamp.ts'
 
 const firstCapacity = 1024
@@ -190,6 +191,18 @@ export class MessageTable {
     this.reclaimer.release(old)
   }
 
+  /** Gives back the rows behind the last one in use, since a table that has held millions would keep an alarm on. */
+  shrink(): void {
+    if (this.capacity <= idleCapacityMax || this.count > this.capacity / 4) return
+    while (this.top > 0 && !this.isAlive(this.top - 1)) this.top--
+    // The lowest rows are used first, so that the high ones are free the next time.
+    this.freeCount = 0
+    for (let row = this.top - 1; row >= 0; row--)
+      if (!this.isAlive(row)) this.free[this.freeCount++] = row
+    const capacity = Math.max(firstCapacity, 2 * this.top)
+    if (capacity < this.capacity) this.resize(capacity)
+  }
+
   private countBytes(row: number, bytes: number): void {
     this.bytes += bytes
     if (((this.flags[row] as number) & EntryFlag.died) !== 0) this.deadBytes += bytes
@@ -221,26 +234,29 @@ export class MessageTable {
 
   private grow(): number {
     if (this.top < this.capacity) return this.top++
-    const capacity = this.capacity * 2
-    this.slab = wider(this.slab, capacity)
-    this.at = wider(this.at, capacity)
-    this.exchangeAndKeySize = wider(this.exchangeAndKeySize, capacity)
-    this.extraSize = wider(this.extraSize, capacity)
-    this.propsSize = wider(this.propsSize, capacity)
-    this.bodySize = wider(this.bodySize, capacity)
-    this.holders = wider(this.holders, capacity)
-    this.free = wider(this.free, capacity)
-    this.flags = wider(this.flags, capacity)
+    this.resize(this.capacity * 2)
+    return this.top++
+  }
+
+  private resize(capacity: number): void {
+    this.slab = resized(this.slab, capacity)
+    this.at = resized(this.at, capacity)
+    this.exchangeAndKeySize = resized(this.exchangeAndKeySize, capacity)
+    this.extraSize = resized(this.extraSize, capacity)
+    this.propsSize = resized(this.propsSize, capacity)
+    this.bodySize = resized(this.bodySize, capacity)
+    this.holders = resized(this.holders, capacity)
+    this.free = resized(this.free, capacity)
+    this.flags = resized(this.flags, capacity)
     const arrivedAt = new Float64Array(capacity)
-    arrivedAt.set(this.arrivedAt)
+    arrivedAt.set(this.arrivedAt.subarray(0, capacity))
     this.arrivedAt = arrivedAt
     this.capacity = capacity
-    return this.top++
   }
 }
 
-function wider(column: Int32Array, capacity: number): Int32Array {
+function resized(column: Int32Array, capacity: number): Int32Array {
   const made = new Int32Array(capacity)
-  made.set(column)
+  made.set(column.subarray(0, capacity))
   return made
 }

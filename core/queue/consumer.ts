@@ -32,6 +32,8 @@ export const Block = {
   takeover: 256,
   /** The close of its channel waits in a backlog (requests/mass-requeue.ts). */
   closing: 512,
+  /** Its unsettled deliveries take too much of the memory (delivery-memory.ts). */
+  memory: 1024,
 } as const
 
 /** The ring from this shard to one gateway thread. */
@@ -112,6 +114,8 @@ export class Consumer implements DeliveryHolder {
   /** Deliveries so far. All but `unacked` of them are settled. */
   delivered: number
   unacked: number
+  /** The memory that those take (see DeliveryMemory). */
+  heldBytes = 0
   ended: boolean
   blocked: number
   /**

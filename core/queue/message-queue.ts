@@ -4,11 +4,12 @@
 import { EntryFlag, Outcome } from '../../shared/bus/wire.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import type { QueueSettings } from '../../shared/queue-settings.ts'
-import type { Consumer, ConsumerChannel } from './consumer.ts'
-import { Block, ConsumerRing } from './consumer.ts'
+import type { ConsumerChannel } from './consumer.ts'
+import { Block, Consumer, ConsumerRing } from './consumer.ts'
 import { deadLettersRefused } from './death.ts'
 import { largeMessageBytes } from './delivery-budget.ts'
 import type { DeliveryHolder } from './delivery-holder.ts'
+import { bytesPerDelivery } from './delivery-memory.ts'
 import { IdleExpiry } from './idle-expiry.ts'
 import type { Latencies } from './latencies.ts'
 import type { GroupedQueue } from './message-groups.ts'
@@ -344,7 +345,17 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
       counts.delivered++
       this.unackedCount++
       this.unackedBytes += this.context.messages.bodySize[row] as number
+      c.heldBytes += this.heldBy(row)
+      this.context.deliveryMemory?.pauseIfBeyond(c)
     }
+  }
+
+  // HOT: twice per delivery that must be acknowledged
+  /** The memory that a delivery takes. Its message counts only if it could wait on disk instead. */
+  private heldBy(row: number): number {
+    const table = this.context.messages
+    const isOnDisk = this.messages.logs(table.flags[row] as number)
+    return isOnDisk ? bytesPerDelivery + table.entrySize(row) : bytesPerDelivery
   }
 
   /**
@@ -354,6 +365,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   giveAgain(consumer: Consumer, rows: readonly number[]): void {
     const { consumers, context } = this
     for (const row of rows) this.unackedBytes += context.messages.bodySize[row] as number
+    for (const row of rows) consumer.heldBytes += this.heldBy(row)
     this.unackedCount += rows.length
     consumer.delivered += rows.length
     consumer.unacked += rows.length
@@ -379,6 +391,8 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   ): GetOutcome {
     this.used()
     if (this.consumers.paused) return 'empty'
+    // An answer that waited would hold up the acknowledgements behind it.
+    if (!noAck && this.context.deliveryMemory?.refusesGet(getter) === true) return 'empty'
     const { messages } = this
     messages.bounds?.expireHead()
     const { ready } = messages
@@ -422,6 +436,9 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   settled(holder: DeliveryHolder, row: number, position: number, outcome: number): void {
     const { counts, messages } = this
     holder.unacked--
+    // Added headers can have made the message larger than it was counted.
+    if (holder instanceof Consumer)
+      holder.heldBytes = holder.unacked === 0 ? 0 : holder.heldBytes - this.heldBy(row)
     this.unackedCount--
     this.unackedBytes -= this.context.messages.bodySize[row] as number
     if (!counts.isChanged) this.context.counted(this)
@@ -448,6 +465,8 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   /** Serves `consumer` again if a settled delivery has brought it below its prefetch. */
   afterSettle(consumer: Consumer): void {
     if ((consumer.blocked & Block.waiting) !== 0) this.single?.elect()
+    if ((consumer.blocked & Block.memory) !== 0)
+      this.context.deliveryMemory?.resumeIfBelow(consumer)
     if ((consumer.blocked & Block.prefetch) !== 0 && consumer.unacked < consumer.prefetch) {
       this.unblock(consumer, Block.prefetch)
     }

@@ -10,6 +10,7 @@ import type { TimerWheel } from '../time/timer-wheel.ts'
 import type { Backlog } from './backlog.ts'
 import type { ConsumerChannel } from './consumer.ts'
 import type { DeathSink } from './death.ts'
+import type { DeliveryMemory } from './delivery-memory.ts'
 import type { Latencies } from './latencies.ts'
 import type { Queue } from './queue.ts'
 
@@ -37,6 +38,8 @@ export interface QueueContext {
   readonly counted: (queue: Queue) => void
   /** Nobody has used the queue for as long as `x-expires` allows: it has to be deleted. */
   readonly unused: (queue: Queue) => void
+  /** Without it, consumers may hold any amount. */
+  readonly deliveryMemory?: DeliveryMemory
   /** See BacklogContext. */
   readonly measuring: Set<Backlog>
   /** While this is true, waiting messages may be with consumers, so length limits and TTLs have to wait. */

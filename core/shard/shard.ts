@@ -55,6 +55,7 @@ import type { ShardStorage } from '../state/storage.ts'
 import type { MetadataStore } from '../store/metadata/metadata-store.ts'
 import type { RegistrySettings } from '../topology/decision.ts'
 import { DeliveryGate } from './delivery-gate.ts'
+import { MemoryRelief } from './memory-relief.ts'
 
 export interface ShardOptions {
   readonly shard: number
@@ -134,11 +135,12 @@ export class Shard {
   private readonly gate: PermissionGate
   private readonly arrivals: Arrivals
   private readonly compactor: Compactor
+  private readonly relief: MemoryRelief
   /** Channels whose confirms wait for the log. */
   private waitingForLog: ShardChannel[]
   private readonly deliveryGate: DeliveryGate | undefined
   private readonly copiesMax: number
-  private lastCommitted: number
+  private lastCommitted = 0
   /** Before this time the counters are not written again. */
   private countersDue: number
   /** Some slabs can't be used again before a gateway or the log is done with them. */
@@ -212,9 +214,9 @@ export class Shard {
     )
     const { reclaimer, messages, slabs } = state
     this.compactor = new Compactor(state.arena, messages, reclaimer, slabs)
+    this.relief = new MemoryRelief(state, deduplicating)
     this.waitingForLog = []
     this.copiesMax = options.shards === 1 ? copiesPerDrain : 2 ** 30
-    this.lastCommitted = 0
     this.deliveryGate = state.log.tracksDeliveries ? new DeliveryGate(state.log) : undefined
     this.countersDue = 0
     this.slabsWait = false
@@ -287,6 +289,8 @@ export class Shard {
     }
     dispatcher.starved = false
     state.copyLimit.look()
+    this.parts.queues.deliveryMemory.look(now)
+    this.relief.turn(now)
     this.fanOuts.beginTurn(this.wasBusy)
     // Timers come first, so that no message that has expired is delivered in this turn.
     let any = !this.finishing && state.timers.advance(now, timerBudget)

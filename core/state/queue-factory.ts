@@ -9,8 +9,9 @@ import { QueueIds } from '../dedup/queue-ids.ts'
 import type { Log } from '../log/log.ts'
 import { copyWithHeaders } from '../message/header-copy.ts'
 import type { MessageTable } from '../message/message-table.ts'
-import type { ConsumerChannel, DeliveryTap } from '../queue/consumer.ts'
+import type { Consumer, ConsumerChannel, DeliveryTap } from '../queue/consumer.ts'
 import type { DeathSink } from '../queue/death.ts'
+import { DeliveryMemory } from '../queue/delivery-memory.ts'
 import type { Latencies } from '../queue/latencies.ts'
 import { MessageQueue } from '../queue/message-queue.ts'
 import type { Queue } from '../queue/queue.ts'
@@ -26,6 +27,8 @@ import type { UnloadedQueues } from './storage.ts'
 
 /** Loading a queue takes about as long as the expiry of so many messages. */
 const loadCost = 20
+/** A slow consumer is paused again after each delivery, so the log names only one in so many milliseconds. */
+const pauseReportMs = 60_000
 
 export class QueueFactory implements QueueContext, StreamContext, TimerOwner, UnloadedQueues {
   readonly messages: MessageTable
@@ -37,9 +40,11 @@ export class QueueFactory implements QueueContext, StreamContext, TimerOwner, Un
   readonly timers: TimerWheel
   readonly latencies: Latencies
   readonly deaths: DeathSink
+  readonly deliveryMemory: DeliveryMemory
   readonly wake: (queue: Queue) => void
   readonly counted: (queue: Queue) => void
   private readonly state: ShardState
+  private nextPauseReportAt = 0
   /** The queues that are not loaded (see QueueTable): their rows of counters by their ids. */
   private readonly unloaded: Map<number, number>
   private readonly tapFor: ((record: QueueRecord) => DeliveryTap | undefined) | undefined
@@ -62,6 +67,7 @@ export class QueueFactory implements QueueContext, StreamContext, TimerOwner, Un
     this.timers = state.timers
     this.latencies = state.latencies
     this.deaths = deaths
+    this.deliveryMemory = new DeliveryMemory(state.arena, (consumer) => this.reportPause(consumer))
     this.wake = state.wake
     this.counted = state.counters.onChanged
     this.state = state
@@ -137,6 +143,16 @@ export class QueueFactory implements QueueContext, StreamContext, TimerOwner, Un
     const queue = new MessageQueue(id, false, settings, this)
     this.state.queues.loaded.set(id, queue)
     return queue
+  }
+
+  private reportPause({ queue, tag, unacked }: Consumer): void {
+    if (this.clock.now < this.nextPauseReportAt) return
+    this.nextPauseReportAt = this.clock.now + pauseReportMs
+    const record = this.state.topology.queuesById.get((queue as Queue).id)
+    const text =
+      'memory is short, so a consumer gets more only as it acknowledges: lower its prefetch'
+    const fields = { vhost: record?.vhost.name, queue: record?.name, consumer: tag, unacked }
+    this.state.report('warn', text, fields)
   }
 
   /** See StreamContext. */

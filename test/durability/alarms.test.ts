@@ -105,34 +105,31 @@ test('a gateway process serves consumers although new publishers keep coming dur
   await eventually('all is delivered', () => taken === publishers.length, alarmMs)
 }, 300_000)
 
-test('the memory alarm ends when a consumer gives back the backlog that it had taken', async () => {
+test('a consumer that takes all it can raises no alarm, and gives back what it had taken', async () => {
   const settings = ['vm_memory_high_watermark.absolute=400MiB', 'shards=1']
   const clients = await clientsOfOwnBroker(settings)
-  const { connection, channel } = await publisher(clients)
+  const { channel } = await publisher(clients)
   const { queue } = await channel.assertQueue('backlog')
   const count = 400
   for (let i = 0; i < count; i++) {
     channel.sendToQueue(queue, Buffer.alloc(MIB, i), { persistent: true })
     if (i % 8 === 7) await channel.waitForConfirms()
   }
-  const takeAll = async (noAck: boolean) => {
-    const consumer = await clients.channel()
-    let taken = 0
-    await consumer.consume(
-      queue,
-      (message) => {
-        if (message?.content.at(-1) === taken % 256) taken++
-      },
-      { noAck },
-    )
-    await eventually('all is delivered in order', () => taken === count, alarmMs)
-    return consumer
-  }
-  const greedy = await takeAll(false)
-  const probe = setInterval(() => channel.sendToQueue('nowhere', Buffer.alloc(0)), 50)
-  await next(connection, 'blocked').finally(() => clearInterval(probe))
-  await Promise.all([next(connection, 'unblocked'), greedy.close()])
-  await takeAll(true)
+  const output = () => clients.broker.process?.output() ?? ''
+  const greedy = await clients.channel()
+  await greedy.consume(queue, () => {})
+  await eventually('it is paused', () => output().includes('only as it acknowledges'), alarmMs)
+  await greedy.close()
+  let taken = 0
+  await (await clients.channel()).consume(
+    queue,
+    (message) => {
+      if (message?.content.at(-1) === taken % 256) taken++
+    },
+    { noAck: true },
+  )
+  await eventually('all is delivered in order', () => taken === count, alarmMs)
+  expect(output()).not.toContain('memory alarm')
 }, 300_000)
 
 describe('disk alarm', () => {

@@ -22,6 +22,17 @@ function small(slab: number, at: number): Int32Array {
 /** Its first extent fills slab 1 from 4000 on; then slab 2 whole, and 500 bytes of slab 3. */
 const large = Int32Array.of(1, 4000, 10, 0, 30, 56 + slabSize + 500, 2, 2, 0, slabSize, 3, 100, 500)
 
+test('a table that has held many rows shrinks around those that are left', () => {
+  const { messages } = rig()
+  const rows = Array.from({ length: 20_000 }, (_, i) => messages.add(small(1, i % 4000), 0, 0))
+  for (const row of rows) if (row !== 5) messages.release(row)
+  messages.shrink()
+  expect(messages.at.length).toBe(1024)
+  const added = Array.from({ length: 3000 }, () => messages.add(small(2, 0), 0, 0))
+  expect(new Set([5, ...added]).size).toBe(3001)
+  expect([messages.slab[5], messages.at[5]]).toEqual([1, 5])
+})
+
 describe('a row', () => {
   test('lives until its last holder lets go, and is used again then', () => {
     const { messages } = rig()
