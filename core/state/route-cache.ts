@@ -3,6 +3,7 @@
 import { copyBytes } from '../../shared/bytes/copy.ts'
 import type { ByteView } from '../../shared/bytes/view.ts'
 import { matchesAt, viewOf } from '../../shared/bytes/view.ts'
+import { highWord, lowWord } from '../../shared/bytes/words.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { mixHash } from '../../shared/placement.ts'
 import type { Outlet } from '../queue/consumer.ts'
@@ -48,8 +49,8 @@ const keyBytesMax = 16 * 1024 * 1024
 export const cachedTargetsMax = 2_000_000
 
 /** The words of a slot. */
-const Word = { hash: 0, scope: 1, keyAt: 2, keySize: 3 } as const
-const slotWords = 4
+const Word = { hash: 0, scopeLow: 1, scopeHigh: 2, keyAt: 3, keySize: 4 } as const
+const slotWords = 5
 
 /**
  * A hash table with open addressing. The key has two parts: the scope, which stands for user and vhost,
@@ -91,7 +92,8 @@ export class RouteCache<Remembered> {
       if (
         route === undefined ||
         (words[from + Word.hash] === hash &&
-          words[from + Word.scope] === scope &&
+          words[from + Word.scopeLow] === lowWord(scope) &&
+          words[from + Word.scopeHigh] === highWord(scope) &&
           words[from + Word.keySize] === size &&
           matchesAt(view, at, keys, size, words[from + Word.keyAt]))
       )
@@ -109,8 +111,6 @@ export class RouteCache<Remembered> {
     route: Remembered,
     targets = 0,
   ): void {
-    // Cut to a word, such a scope could be that of another user.
-    if (scope > 0x7fffffff) return
     if (
       this.count * 2 >= slotsMax ||
       this.keysEnd + size > keyBytesMax ||
@@ -126,7 +126,8 @@ export class RouteCache<Remembered> {
       this.keys = viewOf(larger)
     }
     copyBytes(bytes, at, this.keys.bytes, keyAt, size)
-    this.insert([hashKey(scope, this.keys, keyAt, size), scope, keyAt, size], route)
+    const hash = hashKey(scope, this.keys, keyAt, size)
+    this.insert([hash, lowWord(scope), highWord(scope), keyAt, size], route)
     this.count++
     this.targets += targets
   }

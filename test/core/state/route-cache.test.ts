@@ -103,6 +103,17 @@ test('the cache is emptied when its routes have too many queues', () => {
   expect([0, 1, 2].map(find)).toEqual([undefined, undefined, 2])
 })
 
+test.each([2 ** 31 - 1, 2 ** 31, 2 ** 32, 2 ** 45 + 1])(
+  'routes are cached after %i logins',
+  (scope) => {
+    const cache = new RouteCache<string>()
+    const key = Buffer.from('a')
+    cache.find(version, scope, key, 0, 1)
+    cache.add(scope, key, 0, 1, 'permitted')
+    expect(cache.find(version, scope, key, 0, 1)).toBe('permitted')
+  },
+)
+
 test('a scope beyond 32 bits is not taken for another one', () => {
   const cache = new RouteCache<string>()
   const key = Buffer.from('a')
