@@ -57,6 +57,8 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
   deliveryCount: number
   /** The `deliveryCount` at which the client's credit is used up. */
   private creditEnd: number
+  /** The client's credit beyond `creditMax`, which the shard gets when it has used enough. */
+  private creditInReserve = 0
   private readonly owner: OutgoingLinkOwner
   private filter: MessageFilter | undefined
   private filteredCredit: FilteredCredit | undefined
@@ -141,6 +143,8 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
     if (this.filter !== undefined && !this.passes(this.filter, from, words, at, busId)) return
     this.deliveryCount = advance(this.deliveryCount, 1)
     this.owner.transfers.deliver(this, from, words, at, busId, flags)
+    if (this.creditInReserve > 0 && distance(this.creditEnd, this.deliveryCount) < creditMax >> 1)
+      this.grant(this.deliveryCount, this.creditLeft(), false, false)
   }
 
   onCancelled(): void {
@@ -168,14 +172,15 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
       return
     }
     this.deliveryCount = deliveryCount >>> 0
-    this.owner.transfers.flow(this, deliveryCount, credit, available, drain)
+    this.owner.transfers.flow(this, deliveryCount, credit + this.creditInReserve, available, drain)
   }
 
   /** The client grants credit. `deliveryCount` is its own count. */
   grant(deliveryCount: number, credit: number, drain: boolean, echo: boolean): void {
     const filtered = this.filteredCredit
-    this.creditEnd = advance(deliveryCount, credit)
     this.unsentCredit = Math.min(credit, creditMax)
+    this.creditEnd = advance(deliveryCount, this.unsentCredit)
+    this.creditInReserve = drain ? 0 : credit - this.unsentCredit
     this.unsentCount =
       (filtered?.grant(deliveryCount, this.unsentCredit, drain) ?? deliveryCount) | 0
     this.unsentFlags = (drain ? LinkFlag.drain : 0) | (echo ? LinkFlag.echo : 0)
@@ -189,7 +194,7 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
 
   /** How many more deliveries the client accepts. */
   creditLeft(): number {
-    return Math.max(0, distance(this.creditEnd, this.deliveryCount))
+    return Math.max(0, distance(this.creditEnd, this.deliveryCount)) + this.creditInReserve
   }
 
   retry(): boolean {
@@ -253,7 +258,7 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
     }
     const { deliveryCount, credit } = state
     this.deliveryCount = deliveryCount
-    this.owner.transfers.flow(this, deliveryCount, credit, available, drain)
+    this.owner.transfers.flow(this, deliveryCount, credit + this.creditInReserve, available, drain)
   }
 
   private grantAgain(filtered: FilteredCredit, flags: number): void {
@@ -279,7 +284,7 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
   onLateDelivery: ((shard: number, busId: number) => void) | undefined
 }
 
-/** The largest credit that a record on the bus can hold. */
+/** The largest credit that the shard gets at once, since serial numbers cannot be further apart (RFC 1982). */
 const creditMax = 0x7fff_ffff
 
 // Reads the fields of the message for the filter.
