@@ -93,7 +93,7 @@ export class Arrivals {
     for (let k = idsAt + 1; k <= end; k++) {
       const id = words[k] as number
       const queue = id < 0 ? this.replyQueueOf(words, e, id) : queues.get(id)
-      if (queue === undefined && id > topology.lastId) return false
+      if (queue === undefined && topology.isFutureId(id)) return false
       if (queue === undefined && queues.seals.wasFoundEmpty(id)) to.local[count++] = deletedAsEmpty
       if (queue === undefined) continue
       to.local[count++] = queue

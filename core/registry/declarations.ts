@@ -14,6 +14,7 @@ import type { DeclarationProgress } from '../../shared/bus/commands.ts'
 import { unpack } from '../../shared/bus/control.ts'
 import type { Declaration } from '../../shared/definitions/declared-topology.ts'
 import { channelRefusal } from '../../shared/errors.ts'
+import type { IdRange, UsedIds } from '../../shared/topology/id-range.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import type { Topology } from '../../shared/topology/topology.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
@@ -22,12 +23,11 @@ import { isGranted } from '../state/queue-seals.ts'
 import type { ShardRequests } from '../state/shard-requests.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { ChangesPart } from '../store/metadata/metadata-mail.ts'
-import { collectNodeRow, collectRows } from '../store/metadata/metadata-rows.ts'
+import { collectIdRow, collectNodeRow, collectRows } from '../store/metadata/metadata-rows.ts'
 import type { MetadataStore } from '../store/metadata/metadata-store.ts'
 import { RowBatch } from '../store/metadata/row-batch.ts'
 import type { Decision, DeleteConditions, QueueSeal, QueueStats } from '../topology/decision.ts'
 import { refused } from '../topology/decision.ts'
-import { warnOfFewIds } from '../topology/id-limit.ts'
 import type { OperatorRequest } from '../topology/operator-declarations.ts'
 import type { Registry } from '../topology/registry.ts'
 import type {
@@ -38,16 +38,18 @@ import type {
   RegistryOpOf,
   RegistryReplies,
 } from '../topology/registry-op.ts'
+import type { IdRenewalParts } from './id-renewal.ts'
+import { IdRenewal } from './id-renewal.ts'
 
 /** The answer to a request to the registry. */
 export type RegistryAnswer<K extends RegistryOpName> = Answered<RegistryReplies[K]>
 
 /** What this file needs of the shard. */
-export interface DeclarationsContext {
+export interface DeclarationsContext extends Pick<IdRenewalParts, 'canSurvey' | 'survey'> {
   readonly state: ShardState
   readonly peers: ShardRequests
   readonly metadata: MetadataStore
-  readonly applyChanges: (changes: readonly TopologyChange[], lastId?: number) => void
+  readonly applyChanges: (changes: readonly TopologyChange[]) => void
   readonly tellStats: (queue: number, seal: QueueSeal | undefined, answer: OnStats) => void
 }
 
@@ -117,6 +119,9 @@ export class Declarations {
   /** The seals that deletions rely on, each with the shard that has set it. */
   private readonly seals: Map<QueueSeal, number> = new Map()
   private lastSeal = 0
+  private readonly ids: IdRenewal
+  /** Requests that wait for the next range of ids, oldest first. */
+  private readonly awaitingIds: (() => void)[] = []
 
   constructor(registry: Registry, topology: Topology, context: DeclarationsContext) {
     this.registry = registry
@@ -128,6 +133,12 @@ export class Declarations {
     this.lastPosition = 0
     this.held = []
     this.lists = []
+    this.ids = new IdRenewal({
+      ...context,
+      topology,
+      canStore: () => !context.metadata.refuses,
+      renew: (range, done) => this.renewIds(range, done),
+    })
   }
 
   /** Carries out a request. `done` gets the answer when every shard has applied the changes. */
@@ -177,7 +188,7 @@ export class Declarations {
   /** Decides some more items of the oldest list. Returns false if there is none. */
   private continueList(): boolean {
     const [list] = this.lists
-    if (list === undefined) return false
+    if (list === undefined || this.awaitsIds()) return false
     const from = list.next
     list.next = Math.min(from + itemsPerTurn, list.items.length)
     this.runPart(list, from, list.next)
@@ -244,6 +255,10 @@ export class Declarations {
       any = true
       this.undo()
     }
+    if (this.awaitingIds.length > 0 && this.ids.prepare()) {
+      any = true
+      for (const again of this.awaitingIds.splice(0)) again()
+    }
     if (this.continueList() || this.ownerSteps.length > 0) any = true
     this.ownerSteps.shift()?.()
     if (!metadata.refuses && this.held.length > 0) {
@@ -272,14 +287,15 @@ export class Declarations {
    * Restores a part of the topology from disk, before the first request. Calls `done` when every shard
    * has it, and so all parts before it. `shards` leaves out those of other leaders, which catch up later.
    */
-  restore(part: Uint8Array, lastId: number, done: () => void, shards?: readonly number[]): void {
+  restore(part: Uint8Array, ids: UsedIds, done: () => void, shards?: readonly number[]): void {
     const { applyChanges, peers, state } = this.context
+    const { lastId, renewed } = ids
     const changes = unpack<ChangesPart>(part)
     for (const change of changes) this.topology.apply(change)
-    this.topology.lastId = Math.max(this.topology.lastId, lastId)
-    applyChanges(changes, lastId)
+    applyChanges(changes)
+    for (const topology of [this.topology, state.topology]) topology.noteIds(lastId, renewed)
     const others = shards?.map((shard) => state.peers[shard]) ?? state.peers
-    peers.askAll(others, { peer: 'apply', changes, lastId }, done)
+    peers.askAll(others, { peer: 'apply', changes, lastId, renewed }, done)
     // Many parts come in one turn, and the other shards need not wait for the last one.
     for (const peer of state.peers) peer?.lane.flush()
   }
@@ -306,6 +322,8 @@ export class Declarations {
     done: (answer: RegistryAnswer<K>) => void,
     asked: Asked,
   ): void {
+    // All requests wait, not only those that need an id, since they have to keep their order.
+    if (!isLogin(op) && this.awaitsIds()) return void this.awaitingIds.push(asked.again)
     const decision = this.withinAllowance(this.registry.decide(op, actor, stats), actor)
     if (decision.kind === 'refused') {
       // A refusal can show an earlier decision too, such as a deletion that a crash would undo.
@@ -325,6 +343,25 @@ export class Declarations {
       if (decision.changes.length > 0) actor?.onChange?.()
       this.enter(decision.changes, () => done(decision.reply), asked)
     }
+  }
+
+  private awaitsIds(): boolean {
+    return this.awaitingIds.length > 0 || !this.ids.prepare()
+  }
+
+  /** A shard takes an unknown id outside of its range for that of a deleted queue, so all get the range first. */
+  private renewIds(renewed: IdRange, done: (isRenewed: boolean) => void): void {
+    const { peers, state } = this.context
+    const spread = (): void => {
+      state.topology.noteIds(0, renewed)
+      peers.askAll(state.peers, { peer: 'apply', changes: [], renewed }, () => {
+        this.topology.noteIds(0, renewed)
+        done(true)
+      })
+    }
+    const refuse = (): void => done(false)
+    collectIdRow({ lastId: renewed.last, renewed }, this.batch)
+    this.enter([], spread, { again: refuse, refuse })
   }
 
   private withinAllowance<R>(decision: Decision<R>, actor: Actor | undefined): Decision<R> {
@@ -419,11 +456,10 @@ export class Declarations {
       collectRows(this.topology, change, this.batch)
       this.topology.apply(change)
     }
-    warnOfFewIds(this.context.state.report, before, this.topology.lastId)
     // The last id is written only along with other rows. An id that no row contains may be used
     // again after a restart.
     if (this.topology.lastId > before && !this.batch.isEmpty()) {
-      collectNodeRow({ change: 'lastId', id: this.topology.lastId }, this.batch)
+      collectIdRow({ lastId: this.topology.lastId, renewed: this.topology.renewedIds }, this.batch)
     }
   }
 
@@ -469,6 +505,10 @@ export class Declarations {
       onStats({ messages: reply.messages ?? 0, consumers: reply.consumers ?? 0 }),
     )
   }
+}
+
+function isLogin({ op }: RegistryOp): boolean {
+  return op === 'authenticate' || op === 'openConnection' || op === 'openUserChannel'
 }
 
 function isAddition({ change }: TopologyChange): boolean {

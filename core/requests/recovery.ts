@@ -50,6 +50,11 @@ export class Recovery {
     return arena.used() < readableShare * arena.slabCount
   }
 
+  /** Calls back with the ids that the files of the shard name, or with undefined if those cannot be read. */
+  tellStoredIds(done: (ids: readonly number[] | undefined) => void): void {
+    this.whenDone(() => done(this.storage.storedIds()))
+  }
+
   whenDone(work: () => void): void {
     if (this.waiting === undefined) work()
     else this.waiting.push(work)

@@ -42,6 +42,7 @@ import {
   recheckAccess,
 } from './connection-requests.ts'
 import { GatewayQuestions } from './gateway-questions.ts'
+import { surveyIds } from './id-survey.ts'
 import { KeyValueRequests } from './key-value-requests.ts'
 import { logIn } from './login-requests.ts'
 import type { LookUpName } from './look-ups.ts'
@@ -319,13 +320,16 @@ export class RequestHandler {
     const { queues, topology } = this.state
     switch (op.peer) {
       case 'apply':
-        this.applyChanges(op.changes, op.lastId)
+        this.applyChanges(op.changes)
+        topology.noteIds(op.lastId ?? 0, op.renewed)
         if (op.lifted !== undefined) queues.seals.lift(op.lifted)
         return answer({})
       case 'fence':
         return answer({})
       case 'recover':
         return this.recovery.run(() => answer({}))
+      case 'storedIds':
+        return this.recovery.tellStoredIds((ids) => answer({ ids }))
       case 'awaitTakeover':
         return this.takeover.whenOver(() => answer({}))
       case 'digestTopology':
@@ -333,7 +337,8 @@ export class RequestHandler {
       case 'describeTopology': {
         const description = describeTopology(topology, op)
         const seals = this.declarations?.sealsOn(peer.shard) ?? []
-        return answer({ peer: 'catchUp', ...description, lastId: topology.lastId, seals })
+        const { lastId, renewedIds: renewed } = topology
+        return answer({ peer: 'catchUp', ...description, lastId, renewed, seals })
       }
       case 'catchUp':
         this.catchUp(op)
@@ -389,14 +394,12 @@ export class RequestHandler {
     this.questions.onLost(end)
   }
 
-  /** `lastId`: ids up to this one were used, also by what has been deleted since. */
-  applyChanges(changes: readonly TopologyChange[], lastId = 0): void {
+  applyChanges(changes: readonly TopologyChange[]): void {
     const { topology } = this.state
     for (const change of changes) {
       for (const effect of topology.apply(change)) applyEffect(this.parts, effect)
       if (change.change === 'vhostDeleted') this.vhostRows?.sweep()
     }
-    topology.lastId = Math.max(topology.lastId, lastId)
     this.feed.tell(changes)
   }
 
@@ -409,11 +412,12 @@ export class RequestHandler {
     const { topology } = this.state
     if (this.recovery.hasBegun) {
       catchUp(topology, op, (change) => this.applyChanges([change]))
-      return this.applyChanges([], op.lastId)
+      return topology.noteIds(op.lastId, op.renewed)
     }
     // What the shard has preloaded had no effects. It may be ahead of the registry, and messages for
     // those later queues would be dropped if `lastId` stayed.
     catchUp(topology, op, (change) => topology.apply(change))
+    topology.noteIds(op.lastId, op.renewed)
     topology.lastId = op.lastId
     this.adoptTopology()
   }
@@ -424,7 +428,9 @@ export class RequestHandler {
       state: this.state,
       peers: this.peers,
       metadata,
-      applyChanges: (changes, lastId) => this.applyChanges(changes, lastId),
+      applyChanges: (changes) => this.applyChanges(changes),
+      canSurvey: () => this.recovery.hasBegun,
+      survey: (done) => surveyIds(this.state, this.peers, this.recovery, this.vhostRows, done),
       tellStats: (queue, seal, answer) => tellStats(this.state, this.takeover, queue, seal, answer),
     })
   }

@@ -18,8 +18,8 @@ export class VhostRows {
   private readonly topology: Topology
   /** The tables that wait for a sweep. */
   private readonly tables: Set<string> = new Set()
-  /** The next step; undefined while the store is asked, or if there is nothing to do. */
-  private step: (() => void) | undefined
+  /** What follows from the answers that the store has given. */
+  private readonly steps: (() => void)[] = []
   private isSweeping = false
 
   constructor(store: KeyValueRequests, topology: Topology) {
@@ -33,10 +33,24 @@ export class VhostRows {
     if (!this.isSweeping) this.nextTable()
   }
 
+  /** Calls back with the ids of all vhosts that have rows, also of deleted ones that were not swept yet. */
+  tellVhosts(done: (ids: readonly number[]) => void): void {
+    const ids: number[] = []
+    const read = ([table, ...others]: readonly string[], after: Uint8Array | null): void => {
+      if (table === undefined) return done(ids)
+      this.scan({ table, prefix: noBytes, after, bytesMax: 1 }, ([key]) => {
+        if (key === undefined) return read(others, null)
+        const { id, prefix } = vhostOf(key)
+        ids.push(id)
+        read([table, ...others], behind(tableKey(table, prefix)))
+      })
+    }
+    read(vhostTables, null)
+  }
+
   /** Returns whether anything was done. */
   turn(): boolean {
-    const { step } = this
-    this.step = undefined
+    const step = this.steps.shift()
     step?.()
     return step !== undefined
   }
@@ -53,12 +67,11 @@ export class VhostRows {
   private nextVhost(table: string, after: Uint8Array | null): void {
     this.scan({ table, prefix: noBytes, after, bytesMax: 1 }, ([key]) => {
       if (key === undefined) return this.nextTable()
-      const prefix = key.subarray(0, key.indexOf(0) + 1)
-      const id = Number.parseInt(prefix.toString(), 10)
+      const { id, prefix } = vhostOf(key)
       const goOn = (): void => this.nextVhost(table, behind(tableKey(table, prefix)))
-      // A higher id is that of a vhost which is on its way to the disk.
-      const { lastId, vhostsById } = this.topology
-      if (id <= lastId && !vhostsById.has(id)) this.remove(table, prefix, goOn)
+      // A future id is that of a vhost which is on its way to the disk.
+      const { topology } = this
+      if (!topology.isFutureId(id) && !topology.vhostsById.has(id)) this.remove(table, prefix, goOn)
       else goOn()
     })
   }
@@ -78,7 +91,12 @@ export class VhostRows {
     this.store.run({ op: 'keyValueScan', filter: null, ...range }, (reply) => {
       const { rows } = reply as Replies['keyValueScan']
       const keys = rows.map(([rest]) => Buffer.concat([range.prefix, rest]))
-      this.step = () => onKeys(keys)
+      this.steps.push(() => onKeys(keys))
     })
   }
+}
+
+function vhostOf(key: Buffer): { readonly id: number; readonly prefix: Buffer } {
+  const prefix = key.subarray(0, key.indexOf(0) + 1)
+  return { id: Number.parseInt(prefix.toString(), 10), prefix }
 }

@@ -84,7 +84,7 @@ export class ShardRunner {
         ? undefined
         : new MetadataPort(
             start.metadata,
-            (changes) => this.declarations().restore(changes, 0, () => {}, shards),
+            (changes) => this.declarations().restore(changes, { lastId: 0 }, () => {}, shards),
             (loaded) => this.onMetadata(loaded),
           )
     this.shard = this.build(start, groups)
@@ -208,7 +208,7 @@ export class ShardRunner {
    */
   private onMetadata(loaded: LoadedMetadata): void {
     const declarations = this.declarations()
-    const { changes, lastId, provisioned } = loaded
+    const { changes, provisioned } = loaded
     const { gateways, isRestart } = this.survivors
     const ready = (): void => {
       this.report({ report: 'ready' })
@@ -228,7 +228,7 @@ export class ShardRunner {
       const msg = 'a part of default_vhosts or default_users is left out'
       this.report({ report: 'log', level: 'warn', msg, fields: { reason } })
     }
-    declarations.restore(changes, lastId, () =>
+    declarations.restore(changes, loaded, () =>
       provision(declarations, this.config, provisioned, recover, onRefused),
     )
   }

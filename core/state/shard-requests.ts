@@ -10,6 +10,7 @@ import { pack, unpack } from '../../shared/bus/control.ts'
 import { SlotTable } from '../../shared/bus/slot-table.ts'
 import { Record } from '../../shared/bus/wire.ts'
 import { forAll } from '../../shared/countdown.ts'
+import type { IdRange, UsedIds } from '../../shared/topology/id-range.ts'
 import type {
   TopologyDescription,
   TopologySummary,
@@ -24,6 +25,8 @@ export type PeerOp =
       readonly peer: 'apply'
       readonly changes: readonly TopologyChange[]
       readonly lastId?: number
+      /** See UsedIds. It is also given when a range begins. */
+      readonly renewed?: IdRange | undefined
       /** A seal that the registry no longer needs. */
       readonly lifted?: QueueSeal
     }
@@ -34,6 +37,8 @@ export type PeerOp =
    * messages from disk. Reply: `{}`, when they are back in their queues.
    */
   | { readonly peer: 'recover' }
+  /** From the registry: which ids do the files of the shard name? Reply: `{ ids }`, or `{}` if it cannot tell. */
+  | { readonly peer: 'storedIds' }
   /** To a shard of the same leader. Reply: `{}`, when it serves its consumers again. */
   | { readonly peer: 'awaitTakeover' }
   /** Asks for the counts of a queue. `seal` is set if they meet its conditions. Reply: QueueStats. */
@@ -52,12 +57,12 @@ export type PeerOp =
   /** To the registry, when its link to a shard on another node is new. Reply: the op `catchUp` for that shard. */
   | (TopologySummary & { readonly peer: 'describeTopology' })
   /** The shard has to make its topology equal to this one, and to recover if it has not. Reply: `{}`. */
-  | (TopologyDescription & {
-      readonly peer: 'catchUp'
-      readonly lastId: number
-      /** These replace all seals of the shard. A registry of an earlier version has none. */
-      readonly seals?: readonly QueueSeal[]
-    })
+  | (TopologyDescription &
+      UsedIds & {
+        readonly peer: 'catchUp'
+        /** These replace all seals of the shard. A registry of an earlier version has none. */
+        readonly seals?: readonly QueueSeal[]
+      })
   /** Messages that must not arrive twice were lost with a link to another node, and are refused next. */
   | { readonly peer: 'outcomeUnknown' }
 
@@ -73,6 +78,7 @@ export interface QueueUnused {
 
 export type PeerReply = Partial<QueueStats> & {
   readonly open?: boolean
+  readonly ids?: readonly number[] | undefined
   readonly reply?: CommandAnswer<CommandName>
 }
 

@@ -18,6 +18,8 @@ export interface ShardStorage {
   createLog(memory: ShardMemory): Log
   /** Reads the messages of all durable queues back. Called once, before anything is published. */
   recover(unloaded?: UnloadedQueues): void
+  /** The ids of queues and exchanges in its files, also of deleted ones. Undefined if the disk fails. */
+  storedIds(): number[] | undefined
   /** Waits a short time until everything that was appended is durable. */
   close(): void
 }
@@ -27,5 +29,6 @@ export const noStorage: ShardStorage = {
   queueMemoryBudget: Number.MAX_SAFE_INTEGER,
   createLog: () => new MemoryLog(),
   recover: () => {},
+  storedIds: () => [],
   close: () => {},
 }

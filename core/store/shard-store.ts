@@ -23,6 +23,7 @@ import type { ReplayQueue } from './recovery/replay-queue.ts'
 import { isUnfinished, missingSegments, needlesslyMarked } from './recovery/segment-state.ts'
 import type { OnExpiries, SegmentListing, StoredSegment } from './segments/segment-reader.ts'
 import { byAge, listSegments, salvageSegment } from './segments/segment-reader.ts'
+import { idsInFiles } from './stored-ids.ts'
 import { ShardStreams } from './streams/shard-streams.ts'
 import { recoverStreams } from './streams/stream-recovery.ts'
 import { WalLog } from './wal/wal-log.ts'
@@ -155,7 +156,8 @@ export class ShardStore implements ShardStorage {
       }
     }
     // The next generation that is retired must not get the number of an existing segment.
-    log.start({ ...end, generation: Math.max(end.generation, last + 2) }, replay.isTracked)
+    const named = [...ids, ...replay.unknown, ...replay.deleted]
+    log.start({ ...end, generation: Math.max(end.generation, last + 2) }, replay.isTracked, named)
     for (const name of needlesslyMarked(listing, replay))
       disk.remove(join(segmentFolder(folder), name + settledMarkSuffix))
     for (const name of missingSegments(listing, replay)) {
@@ -165,6 +167,19 @@ export class ShardStore implements ShardStorage {
       })
     }
     this.report(memory.shard, end, replay, messages)
+  }
+
+  storedIds(): number[] | undefined {
+    const { disk, folder, salt, onReport } = this.parts
+    try {
+      const ids = [...(this.log?.ids() ?? []), ...idsInFiles(disk, folder, salt)]
+      // The ids that deduplicate are stored under the negative id of their queue or exchange.
+      return ids.filter(Number.isInteger).map(Math.abs)
+    } catch (error) {
+      const text = 'the files cannot be searched for ids that are free again: this is tried later'
+      onReport('warn', text, { folder, cause: (error as Error).message })
+      return undefined
+    }
   }
 
   private recoverStreams({ streams }: WalLog): void {

@@ -24,7 +24,6 @@ import { bind, unbind } from './binding-decisions.ts'
 import type { Decision, QueueStats, RegistryContext, RegistrySettings } from './decision.ts'
 import { refused } from './decision.ts'
 import { declareExchange, deleteExchange } from './exchange-decisions.ts'
-import { idMax, outOfIds } from './id-limit.ts'
 import { authenticate, openConnection, openUserChannel } from './logins.ts'
 import {
   clearGlobalParameter,
@@ -49,7 +48,7 @@ import {
   deleteOwnedQueues,
   deleteQueue,
 } from './queue-decisions.ts'
-import { vhostNotFound } from './refusals.ts'
+import { preconditionFailed, vhostNotFound } from './refusals.ts'
 import type { Actor, RegistryOpName, RegistryOpOf, RegistryReplies } from './registry-op.ts'
 
 /** The vhost, user and permissions of a new node, from the configuration. */
@@ -65,11 +64,12 @@ export interface InitialAccess {
 
 export class Registry {
   readonly #context: RegistryContext
-  #lastId = 0
+  /** By the current decision. */
+  #idsTaken = 0
 
   /** The caller must apply the changes of each decision to `topology` before it asks for the next one. */
   constructor(topology: Topology, settings: RegistrySettings) {
-    this.#context = { topology, settings, nextId: () => this.#nextId() }
+    this.#context = { topology, settings, nextId: () => topology.lastId + ++this.#idsTaken }
   }
 
   /**
@@ -82,9 +82,9 @@ export class Registry {
     stats?: QueueStats,
   ): Decision<RegistryReplies[K]> {
     const name: K = op.op
-    const lastId = this.#lastId
+    this.#idsTaken = 0
     const decision = decisions[name](this.#context, op, { actor, stats })
-    return this.#lastId > Math.max(lastId, idMax) ? refused(outOfIds) : decision
+    return this.#idsTaken > this.#context.topology.idsLeft ? refused(outOfIds) : decision
   }
 
   /**
@@ -98,12 +98,12 @@ export class Registry {
     const permissions = { op: 'setPermissions', user, vhost, configure, write, read } as const
     yield* changesOf(this.decide(permissions, undefined))
   }
-
-  #nextId(): number {
-    this.#lastId = Math.max(this.#lastId, this.#context.topology.lastId) + 1
-    return this.#lastId
-  }
 }
+
+/** Only while a disk fails, which keeps the registry from going on with the next range of ids. */
+const outOfIds = preconditionFailed(
+  'no id is free for a new queue, exchange or vhost until the disk works again',
+)
 
 /** Who makes a request, and the counts of the queue that it is about, if they were asked for. */
 interface Asked {

@@ -39,7 +39,7 @@ export class QueueDigests {
     return ids
   }
 
-  /** An id stands for its declaration, since it is never used again. */
+  /** An id stands for its declaration, since it is used again only after all shards have seen it deleted. */
   #digestOf(queue: QueueRecord): string {
     return `${queue.id} ${(this.#ofBindings.get(queue) ?? 0n).toString(32)}`
   }

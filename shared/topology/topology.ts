@@ -8,6 +8,8 @@ import type { FieldTable } from '../message/value.ts'
 import { EMPTY_TABLE } from '../message/value.ts'
 import { mapKey } from '../text-map.ts'
 import { ArgumentCache } from './argument-cache.ts'
+import type { IdRange } from './id-range.ts'
+import { idMax } from './id-range.ts'
 import { passwordFieldsOf } from './passwords.ts'
 import { PolicySet } from './policies.ts'
 import {
@@ -93,7 +95,7 @@ export class Topology {
   readonly users: Map<string, UserRecord> = new Map()
   /** Global runtime parameters, whose values are JSON. */
   readonly globalParameters: Map<string, unknown> = new Map()
-  /** The highest id that a vhost, exchange or queue ever had. */
+  /** The highest id of the current range that a vhost, exchange or queue has had. */
   lastId = 0
   /**
    * Whether a vhost ever had the queue of an MQTT bridge, or a parameter that defines a link. All do but HTTP
@@ -102,6 +104,8 @@ export class Topology {
   hadLinks = false
   /** Only the shards of a cluster with several leaders have them. */
   readonly digests: TopologyDigests | undefined
+  /** Undefined while the ids come from the first range, which has all. */
+  #renewed: IdRange | undefined = undefined
   readonly #tables: BindingTables
   readonly #isCopy: boolean
   readonly #arguments = new ArgumentCache()
@@ -112,9 +116,32 @@ export class Topology {
     this.#tables = tables
   }
 
+  get idsLeft(): number {
+    return (this.#renewed?.end ?? idMax) - this.lastId
+  }
+
+  /** The current range of ids, unless it is the first one. */
+  get renewedIds(): IdRange | undefined {
+    return this.#renewed && { ...this.#renewed, last: this.lastId }
+  }
+
+  /** Whether an id is still to be given out, as far as this copy knows. If not, an unknown id is of something deleted. */
+  isFutureId(id: number): boolean {
+    return id > this.lastId && id - this.lastId <= this.idsLeft
+  }
+
+  /** Notes that ids were given out up to `lastId`, or else as `renewed` says. */
+  noteIds(lastId: number, renewed?: IdRange): void {
+    if (renewed !== undefined && !isSameRange(renewed, this.#renewed)) {
+      this.#renewed = renewed
+      this.lastId = renewed.last
+    }
+    const id = renewed?.last ?? lastId
+    if (this.isFutureId(id)) this.lastId = id
+  }
+
   /** Removes everything, and then applies `changes`. But `lastId` never goes down. */
   become(changes: Iterable<TopologyChange>): void {
-    const { lastId } = this
     this.vhosts.clear()
     this.vhostsById.clear()
     this.queuesById.clear()
@@ -123,7 +150,6 @@ export class Topology {
     this.globalParameters.clear()
     this.digests?.buckets.bytes.fill(0)
     for (const change of changes) this.apply(change)
-    this.lastId = Math.max(lastId, this.lastId)
   }
 
   /** What a shard has to do that has ignored all effects so far. */
@@ -278,7 +304,7 @@ export class Topology {
     }
     this.vhosts.set(vhost.name, vhost)
     this.vhostsById.set(vhost.id, vhost)
-    this.lastId = Math.max(this.lastId, vhost.id)
+    this.noteIds(vhost.id)
     // Nobody declares the default exchange, so it has no id of its own, but that of its vhost.
     addExchange(vhost, vhost.id, '', 'direct', this.#tables.forDefaultExchange(vhost.queuesByBytes))
     return nothingToDo
@@ -321,7 +347,7 @@ export class Topology {
     const table = this.#tables.forExchange(change.type, change.arguments)
     const vhost = this.#vhost(change.vhost)
     const exchange = addExchange(vhost, change.id, change.name, change.type, table, change)
-    this.lastId = Math.max(this.lastId, change.id)
+    this.noteIds(change.id)
     return effectsOfDeclaring(exchange)
   }
 
@@ -371,7 +397,7 @@ export class Topology {
       if (owned === undefined) this.queuesByOwner.set(queue.owner, new Set([queue]))
       else owned.add(queue)
     }
-    this.lastId = Math.max(this.lastId, queue.id)
+    this.noteIds(queue.id)
     this.hadLinks ||= bridgeQueue.test(queue.name)
     return [{ effect: 'queueCreated', queue }]
   }
@@ -478,6 +504,10 @@ export class Topology {
     else ofUser?.set(change.vhost, new Map([[change.exchange, permission]]))
     return effects
   }
+}
+
+function isSameRange(one: IdRange, other: IdRange | undefined): boolean {
+  return one.after === other?.after && one.end === other.end
 }
 
 /** Has to be called before the permissions are changed. */

@@ -5,13 +5,13 @@ import type { GetMessage } from 'amqplib'
 import { connect } from 'amqplib'
 import { connectAsync } from 'mqtt'
 import rhea from 'rhea'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { ConfirmTracker } from '../../core/confirm/confirm-tracker.ts'
 import { createBroker } from '../../core/embedded/index.ts'
 import { Unacked } from '../../core/queue/unacked.ts'
-import { idMax, warnOfFewIds } from '../../core/topology/id-limit.ts'
 import { UnconfirmedQueue } from '../../gateways/amqp10/session/unconfirmed.ts'
 import { AwaitedConfirms } from '../../gateways/mqtt/session/awaited-confirms.ts'
+import { idMax } from '../../shared/topology/id-range.ts'
 import { Topology } from '../../shared/topology/topology.ts'
 import { HttpApi } from '../support/http-api.ts'
 import { connectRhea, discardRhea } from '../support/rhea-client.ts'
@@ -137,19 +137,11 @@ test('a channel that holds a delivery behind two billion others is closed before
   expect(String(await closed)).toMatch(/406.*timed out/)
 })
 
-test('when the ids for queues are used up, only new ones are refused', async () => {
+test('when the ids for queues are used up, declarations go on', async () => {
   const { channel } = await start()
   preset(Topology, ['apply'], { lastId: idMax - 1 })
-  for (const queue of ['early', 'last', 'last']) await channel.assertQueue(queue)
-  channel.sendToQueue('last', Buffer.from('kept'))
-  expect(await channel.get('last')).toMatchObject({ content: Buffer.from('kept') })
-  await expect(channel.assertQueue('more')).rejects.toThrow(/406.*no ids are left/)
-})
-
-test('the log warns long before that', () => {
-  const report = vi.fn()
-  for (const id of [1e9, 2e9, 2e9 + 1]) warnOfFewIds(report, id - 1, id)
-  expect(report.mock.calls).toEqual([
-    ['warn', expect.stringContaining('running out'), { left: idMax - 2e9 }],
-  ])
+  for (const queue of ['early', 'last', 'more']) await channel.assertQueue(queue)
+  channel.sendToQueue('more', Buffer.from('kept'))
+  expect(await channel.get('more')).toMatchObject({ content: Buffer.from('kept') })
+  expect(await channel.get('q')).toBe(false)
 })

@@ -1,6 +1,7 @@
 // The messages between shard 0 and the metadata thread, through a MessageChannel.
 
 import type { MessagePort } from 'node:worker_threads'
+import type { IdRange } from '../../../shared/topology/id-range.ts'
 import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 
 /** `workerData` of the metadata thread. */
@@ -54,6 +55,7 @@ export type MetadataReport =
       readonly report: 'loaded'
       readonly changes: Uint8Array
       readonly lastId: number
+      readonly renewed?: IdRange | undefined
       readonly provisioned: boolean
     }
   /** Everything up to `position` is on disk. */

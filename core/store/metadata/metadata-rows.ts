@@ -16,6 +16,8 @@ import { assert } from '../../../shared/assert.ts'
 import { pack, unpack } from '../../../shared/bus/control.ts'
 import { canonicalTable } from '../../../shared/message/field-equality.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
+import type { IdRange, UsedIds } from '../../../shared/topology/id-range.ts'
+import { idMax } from '../../../shared/topology/id-range.ts'
 import type {
   BindingRecord,
   ExchangeRecord,
@@ -38,8 +40,8 @@ import type { RowBatch } from './row-batch.ts'
 /** What a row says: a declaration, or a fact about the node itself. */
 export type MetadataRow =
   | TopologyChange
-  /** Ids up to this one were used, and must not be used again. */
-  | { readonly change: 'lastId'; readonly id: number }
+  /** See UsedIds. */
+  | { readonly change: 'lastId'; readonly id: number; readonly renewed?: IdRange }
   /**
    * The first vhost and user were created. So the next start does not create them again, even if
    * they were deleted since.
@@ -159,6 +161,12 @@ export function collectNodeRow(
   batch: RowBatch,
 ): void {
   put(batch, key(Kind.node, row.change), row)
+}
+
+/** A version that knows only the first range reads that it is used up, and so gives no id out twice. */
+export function collectIdRow({ lastId, renewed }: UsedIds, batch: RowBatch): void {
+  const ids = renewed === undefined ? { id: lastId } : { id: idMax, renewed }
+  collectNodeRow({ change: 'lastId', ...ids }, batch)
 }
 
 /** Reads the row that is stored under `rowKey`; undefined if its key or its value is damaged. */

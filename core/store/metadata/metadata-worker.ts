@@ -112,7 +112,7 @@ function load(): KeptMetadata {
   const opened = replicated ?? new Metadata(dataDir)
   const changes = new PackedChanges()
   // Shard 0 applies the first changes while the next ones are read.
-  const { lastId, provisioned, damaged, dangling } = opened.load((packed) => {
+  const { lastId, renewed, provisioned, damaged, dangling } = opened.load((packed) => {
     if (changes.count === changesPerPart) tell({ report: 'part', changes: changes.take() })
     changes.add(packed)
   })
@@ -123,7 +123,7 @@ function load(): KeptMetadata {
   for (const text of dangling) {
     report({ report: 'log', level: 'warn', msg: `left out of the metadata: ${text}` })
   }
-  tell({ report: 'loaded', changes: changes.take(), lastId, provisioned })
+  tell({ report: 'loaded', changes: changes.take(), lastId, renewed, provisioned })
   return opened
 }
 

@@ -4,6 +4,7 @@
 import { pack } from '../../../shared/bus/control.ts'
 import { lastImportParameter } from '../../../shared/definitions/last-import.ts'
 import { fieldOf } from '../../../shared/message/value.ts'
+import type { IdRange } from '../../../shared/topology/id-range.ts'
 import { compilePattern } from '../../../shared/topology/name-matcher.ts'
 import { delaysByItself } from '../../../shared/topology/policy-assignment.ts'
 import { isFixed } from '../../../shared/topology/topology-catch-up.ts'
@@ -35,6 +36,8 @@ export interface Restoration {
   readonly inner: Map<number, StoredQueue>
   /** The largest id that may have been used. */
   lastId: number
+  /** See UsedIds. */
+  renewed?: IdRange
   /** Whether the node has ever got its first vhost and user. */
   provisioned: boolean
   /** Damaged rows, one sentence for each. */
@@ -117,6 +120,7 @@ export class Restorer {
       found.damaged.push(`the row ${Buffer.from(key).toString('hex')} is damaged`)
     } else if (row.change === 'lastId') {
       found.lastId = Math.max(found.lastId, row.id)
+      if (row.renewed !== undefined) found.renewed = row.renewed
     } else if (row.change === 'provisioned') {
       found.provisioned = true
     } else {

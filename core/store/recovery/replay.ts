@@ -32,6 +32,8 @@ export class Replay {
    * were deleted. By queue.
    */
   readonly orphans: Map<number, number>
+  /** The ids that the log or a segment names although no queue has them. */
+  readonly unknown: Set<number> = new Set()
   /** Queues that were deleted in the log. */
   readonly deleted: Set<number>
   /**
@@ -220,6 +222,7 @@ export class Replay {
       lowest = new ReplayQueue(this.keeper, 0)
       this.queues.set(id, lowest)
     }
+    if (lowest === undefined) this.unknown.add(id)
     if (position < levelSpan || lowest === undefined) return lowest
     const key = levelKey(id, position)
     let found = this.queues.get(key)

@@ -80,6 +80,8 @@ export interface SegmentsParts {
    * this is durable, or 0 if there is no room now: then it is called again later.
    */
   readonly onDead: (generation: number, number: number) => number
+  /** Called when the log thread has retired the generations up to this one. */
+  readonly onRetired: (generation: number) => void
   /** Called when `missing` messages in [from, from + count) could not be read back. */
   readonly onLost: (queue: WalQueue, from: number, count: number, missing: number) => void
 }
@@ -266,10 +268,11 @@ export class Segments {
       this.sparse.begin(this.segments, words[i + 1] as number, words[i + 2] as number)
     } else if (type === LogReply.compacted) {
       this.segments = this.sparse.end(this.segments, words[i + 1] === 1)
-    } else if (type === LogReply.retired) this.onRetired()
+    } else if (type === LogReply.retired) this.onRetired(words[i + 1] as number)
   }
 
-  private onRetired(): void {
+  private onRetired(generation: number): void {
+    this.parts.onRetired(generation)
     this.sparse.look(this.segments)
     const bytes = Math.max(0, this.memoryLeft()) / this.announced.size
     for (const [queue, to] of this.announced) if (!queue.deleted) queue.owner.pageOut(to, bytes)

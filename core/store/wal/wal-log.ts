@@ -112,6 +112,8 @@ export class WalLog implements Log, StreamAppender {
   private atomicDepth = 0
   /** Segments may still hold records of deleted journals below this position. */
   private deletedJournalsEnd = 0
+  /** By generation, the ids of the queues that it is the last to name. */
+  private readonly goneIds: Map<number, number[]> = new Map()
   /** Records that wait for the end of the fan-out (see `Log.beginFanOut`). */
   private readonly deferred: (readonly number[])[] = []
   private generation: number
@@ -176,6 +178,10 @@ export class WalLog implements Log, StreamAppender {
       onSegment: (generation, number) =>
         this.put([LogRecord.segment, generation, number], segmentWords),
       onDead: (generation, number) => this.sayDropped(generation, number),
+      onRetired: (retired) => {
+        // The files of the generation that was just retired may not be gone yet.
+        for (const each of this.goneIds.keys()) if (each < retired) this.goneIds.delete(each)
+      },
       onLost: (queue, from, count, missing) => {
         this.settle(queue, from, count)
         parts.onLost(queue.queue, missing)
@@ -210,10 +216,11 @@ export class WalLog implements Log, StreamAppender {
 
   /**
    * Recovery is done, so the log thread may begin to write. A checkpoint follows, after which the
-   * files that recovery has read can be retired.
+   * files that recovery has read can be retired. `ids` are those that these files name.
    */
-  start(at: LogStart, wasTracked: boolean): void {
+  start(at: LogStart, wasTracked: boolean, ids: number[]): void {
     this.generation = at.generation
+    this.goneIds.set(at.generation - 1, ids)
     const { file, sequence, first, generation } = at
     const open = [LogRecord.open, file, lowWord(sequence), highWord(sequence), generation]
     this.put([...open, lowWord(first), highWord(first)], openWords)
@@ -268,7 +275,20 @@ export class WalLog implements Log, StreamAppender {
       this.queues.delete(levelKey(queue, level.base))
     }
     this.settles++
+    this.noteGone(queue)
     this.put([LogRecord.queueDeleted, queue], queueDeletedWords)
+  }
+
+  private noteGone(queue: number): void {
+    this.goneIds.getOrInsertComputed(this.generation, () => []).push(queue)
+    // So queues that come and go without messages end a generation too, and the list stays short.
+    this.generationSize += deletionBytes
+  }
+
+  /** The ids that the files of the log may name. */
+  ids(): number[] {
+    const open = this.queues.values().map(({ queue }) => queue)
+    return [...open, ...[...this.goneIds.values()].flat()]
   }
 
   hasRoom(extents: number, queues: number): boolean {
@@ -681,6 +701,8 @@ export class WalLog implements Log, StreamAppender {
  * publishes and acknowledgements.
  */
 const checkpointRoom = 16 * 1024
+/** What the deletion of a queue counts towards the size of a generation. */
+const deletionBytes = 128
 /** With more settle records than this, `flush` wakes the log thread for them alone. */
 const quietSettlesMax = 200
 /**

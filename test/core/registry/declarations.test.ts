@@ -313,7 +313,7 @@ test('restored changes are on every shard, and no id comes twice', () => {
   const node = new SimNode({ shards: 3, metadata: before.disk })
   const { declarations } = node.shard(0).requests
   let restored = false
-  declarations?.restore(pack(stored.changes), stored.lastId, () => {
+  declarations?.restore(pack(stored.changes), stored, () => {
     restored = true
   })
   expect(restored).toBe(false)

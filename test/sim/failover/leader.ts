@@ -272,7 +272,7 @@ export class SimLeader extends Process {
     const rows = applyBatches([], this.world.registryRows.declarations)
     const { lastId, provisioned } = restore(rows, (change) => changes.add(change))
     const ready = (): void => void this.readyShards++
-    declarations.restore(changes.take(), lastId, () =>
+    declarations.restore(changes.take(), { lastId }, () =>
       provision(declarations, this.world.config, provisioned, () =>
         requests.recover(() => (isRestart ? deleteNonDurable(declarations, ready) : ready())),
       ),
