@@ -225,7 +225,7 @@ test.runIf(canChroot).concurrent("the image's file system runs a broker by itsel
   writeFileSync(join(folder.path, 'image/etc/rabbitmq/rabbitmq.conf'), 'channel_max = 77\n')
   const settings = await folder.run(`${inside} warren config show`)
   expect(settings).toMatch(/^channel_max += 77/m)
-  expect(settings).toContain('WARREN_LOOPBACK_USERS_GUEST')
+  expect(settings).toMatch(/^loopback_users.guest += true/m)
   await useLateParts(folder, `${inside} warren`, ports, 'image')
   await expectAlarmToEndAfterAborts({ host: '127.0.0.1', portOf: (each) => ports.get(each) ?? 0 })
 })

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
@@ -51,13 +51,25 @@ test('a conf.d that anybody may have created is ignored', () => {
   expect(load()).toMatchObject({ files: [file], warnings: [expect.stringContaining('ignored')] })
 })
 
+const asGuest = { RABBITMQ_DEFAULT_USER: 'guest' }
+
 test.each([
-  [{ WARREN_CONFIG_FILE: file }, false],
-  [{ RABBITMQ_CONFIG_FILES: folder }, false],
-  [{ WARREN_CONFIG_FILE: file, WARREN_CONFIG_FILES: join(folder, '2*') }, true],
-])('the container lets guest in from outside only if no file forbids it (%#)', (given, letsIn) => {
+  [{}, 'is told what to do'],
+  [{ RABBITMQ_DEFAULT_VHOST: 'shop', RABBITMQ_DEFAULT_PASS: '' }, 'is told what to do'],
+  [{ RABBITMQ_DEFAULT_USER: 'app', RABBITMQ_DEFAULT_PASS: 'p' }, 'stays out'],
+  [{ RABBITMQ_DEFAULT_PASS: 'p' }, 'gets in'],
+  [{ ...asGuest, WARREN_CONFIG_FILE: file }, 'stays out'],
+  [{ ...asGuest, RABBITMQ_CONFIG_FILES: folder }, 'stays out'],
+  [{ ...asGuest, WARREN_CONFIG_FILE: file, WARREN_CONFIG_FILES: join(folder, '2*') }, 'gets in'],
+])('in the container, guest from outside (%#)', (given, outcome) => {
   const entrypoint = join(import.meta.dirname, '../../../.packaging/entrypoint')
   const env = { PATH: process.env['PATH'], ...given }
-  const variables = execFileSync(entrypoint, ['env'], { env, stdio: 'pipe' })
-  expect(variables.includes('WARREN_LOOPBACK_USERS_GUEST=false')).toBe(letsIn)
+  // The second word makes it a start.
+  const { stderr, stdout } = spawnSync(
+    entrypoint,
+    ['printenv', 'start', 'WARREN_LOOPBACK_USERS_GUEST'],
+    { env },
+  )
+  expect(String(stdout)).toBe(outcome === 'gets in' ? 'false\n' : '')
+  expect(stderr.includes('RABBITMQ_DEFAULT_USER=app')).toBe(outcome === 'is told what to do')
 })
