@@ -270,7 +270,7 @@ async function load(options: ConfigOptions): Promise<LoadedConfig | undefined> {
   const { loadConfig } = await import('../config/load.ts')
   const { ConfigError } = await import('../config/resolution.ts')
   const { config: file, dataDir, set = [] } = options
-  const sources: ConfigSources = { file, dataDir, set, env: process.env }
+  const sources: ConfigSources = { file, dataDir, set, env: process.env, readsSystemFolder: true }
   try {
     return loadConfig(sources)
   } catch (error) {

@@ -16,6 +16,7 @@ export interface EnvironmentReading {
 /** Reads the variables. An empty one counts as not set, since compose files often pass on empty ones. */
 export function readEnvironment(
   env: Readonly<Record<string, string | undefined>>,
+  originOf: (name: string) => string,
 ): EnvironmentReading {
   const assignments: Assignment[] = []
   const warnings: string[] = []
@@ -23,10 +24,10 @@ export function readEnvironment(
     const fileVariable = `${setting.env}_FILE`
     const path = setting.env === undefined ? undefined : env[fileVariable]
     if (path && isSecretKey(key)) assignments.push(assignment(`${key}_file`, path, fileVariable))
-    const value = setting.env === undefined ? '' : (env[setting.env] ?? '')
-    if (value === '') continue
-    const target = setting.type === 'listeners' ? `${key}.default` : key
-    assignments.push(assignment(target, value, String(setting.env)))
+    // RABBITMQ_NODE_PORT gives way to the file (rabbit-listeners.ts).
+    if (setting.env === undefined || setting.type === 'listeners') continue
+    const value = env[setting.env]
+    if (value) assignments.push({ key, value, layer: 'environment', origin: originOf(setting.env) })
   }
   for (const [name, value = ''] of Object.entries(env)) {
     if (!name.startsWith('WARREN_') || /^WARREN_CONFIG_FILES?$/.test(name) || value === '') continue

@@ -12,21 +12,19 @@ import { judgeForeignKey } from './foreign-keys.ts'
 import { respell } from './foreign-spellings.ts'
 import { findFurtherFiles } from './further-files.ts'
 import { findLoginWarnings } from './login-problems.ts'
+import { withRabbitListeners } from './rabbit-listeners.ts'
+import type { SetupSources } from './rabbit-setup.ts'
+import { judgeDataVariables, readRabbitSetup } from './rabbit-setup.ts'
 import { expandReferences } from './references.ts'
 import type { EffectiveLine } from './resolution.ts'
 import { ConfigError, isSet, Resolution } from './resolution.ts'
 import { filesWithSecrets, isSecretFileKey, readSecretFile } from './secret-files.ts'
+import { findMetricsWarnings } from './security-checks.ts'
 import type { Assignment } from './syntax.ts'
 import { parseConfigText } from './syntax.ts'
 
 /** Where the configuration comes from. */
-export interface ConfigSources {
-  /**
-   * The path given by `--config`. Without it, the file is the one that the environment variable
-   * WARREN_CONFIG_FILE names, or RABBITMQ_CONFIG_FILE.
-   */
-  readonly file?: string | undefined
-  readonly env: Readonly<Record<string, string | undefined>>
+export interface ConfigSources extends SetupSources {
   /** Values of `--set`, as `key=value`. */
   readonly set: readonly string[]
   /** Value of `--data-dir`. */
@@ -50,7 +48,10 @@ export interface LoadedConfig {
 /** Reads and checks all sources. Throws a `ConfigError` with all problems if there are any. */
 export function loadConfig(sources: ConfigSources): LoadedConfig {
   const problems: string[] = []
-  const environment = readEnvironment(sources.env)
+  const warnings: string[] = []
+  const setup = readRabbitSetup(sources, problems, warnings)
+  const { env } = setup
+  const environment = readEnvironment(env, setup.originOf)
   const file = sources.file ?? environment.configFile
   const further = findFurtherFiles(file, environment.furtherFiles)
   if (further.problem !== undefined) problems.push(further.problem)
@@ -62,26 +63,15 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     return parsed.assignments
   })
   const assignments = [
-    ...expandReferences(inFiles, sources.env, problems),
+    ...expandReferences(inFiles, env, problems),
     ...environment.assignments,
     ...readFlags(sources, problems),
   ]
 
-  const cores = availableParallelism()
-  const workers = cores > 4 ? '1' : '0'
-  const resolution = new Resolution({
-    shards: String(Math.max(1, cores - 1)),
-    ...(cores === 1 ? { 'gateways.busy_poll_us': '0' } : {}),
-    shard_thread: cores > 2 ? 'own' : 'shared',
-    'gateways.mqtt.workers': workers,
-    'gateways.stomp.workers': workers,
-    'gateways.stream.workers': workers,
-    data_dir: defaultDataDirectory(sources.env, process.platform),
-    cluster_name: `warren@${hostname()}`,
-  })
-  const warnings = [...environment.warnings]
+  const resolution = new Resolution(machineDefaults(sources.env))
+  warnings.push(...environment.warnings)
   if (further.warning !== undefined) warnings.push(further.warning)
-  for (const written of respell(assignments, warnings)) {
+  for (const written of withRabbitListeners(respell(assignments, warnings), setup, warnings)) {
     const foreign = judgeForeignKey(written)
     if (foreign !== undefined) {
       const texts = foreign.isIgnored ? warnings : problems
@@ -96,8 +86,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   const [config, lines] = [resolution.config(), resolution.lines()]
   const beside = file ?? further.folder
   const advanced =
-    sources.env['RABBITMQ_ADVANCED_CONFIG_FILE'] ||
-    (beside && join(dirname(beside), 'advanced.config'))
+    env['RABBITMQ_ADVANCED_CONFIG_FILE'] || (beside && join(dirname(beside), 'advanced.config'))
   // Docker makes a folder in place of a missing file that it is told to mount.
   if (advanced && existsSync(advanced) && !statSync(advanced).isDirectory()) {
     const { problem, text = '' } = readFile(advanced, false)
@@ -105,15 +94,33 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     problems.push(...(problem === undefined ? judged.problems : [problem]))
     warnings.push(...judged.warnings)
   }
+  if (!isSet(lines, 'data_dir')) judgeDataVariables(setup, config.data_dir, problems, warnings)
   if (problems.length > 0) throw new ConfigError(problems)
   warnings.push(...findLoginWarnings(config, (key) => isSet(lines, key)))
+  if (setup.plugins === undefined) warnings.push(...findMetricsWarnings(config, lines))
   return {
     config,
     lines,
-    files: files.map(({ path }) => path),
+    files: [...setup.files, ...files.map(({ path }) => path)],
     folder: further.folder,
-    secretFiles: filesWithSecrets(assignments),
+    secretFiles: [...setup.secretFiles, ...filesWithSecrets(assignments)],
     warnings,
+  }
+}
+
+/** The defaults that depend on the machine. */
+function machineDefaults(env: ConfigSources['env']): Record<string, string> {
+  const cores = availableParallelism()
+  const workers = cores > 4 ? '1' : '0'
+  return {
+    shards: String(Math.max(1, cores - 1)),
+    ...(cores === 1 ? { 'gateways.busy_poll_us': '0' } : {}),
+    shard_thread: cores > 2 ? 'own' : 'shared',
+    'gateways.mqtt.workers': workers,
+    'gateways.stomp.workers': workers,
+    'gateways.stream.workers': workers,
+    data_dir: defaultDataDirectory(env, process.platform),
+    cluster_name: `warren@${hostname()}`,
   }
 }
 

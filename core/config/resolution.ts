@@ -195,7 +195,12 @@ export class Resolution {
     if (key === 'management.tcp.ip' || key === 'prometheus.tcp.ip') {
       // RabbitMQ has no plain listener then. Ours stays for the command line and for health checks.
       const hasTls = (this.members.get(key.replace('tcp.ip', 'ssl'))?.byName.size ?? 0) > 0
-      return hasTls && !this.members.has(key.replace('.ip', '')) ? '127.0.0.1' : undefined
+      // Metrics name queues, so strangers get them only if the operator has asked for that.
+      const isUnguarded =
+        key === 'prometheus.tcp.ip' &&
+        this.scalars.get('prometheus.authentication.enabled')?.value !== true
+      const isLocal = (hasTls || isUnguarded) && !this.members.has(key.replace('.ip', ''))
+      return isLocal ? '127.0.0.1' : undefined
     }
     if (key !== 'credential_validator.min_length') return undefined
     return beside('validation_backend')?.endsWith('min_password_length') ? '5' : undefined

@@ -1,9 +1,17 @@
-// Finds security settings that would have no effect. They stop the start, since the operator relies on them.
+// Finds security settings that would have no effect, or trust everybody. They stop the start, since the operator
+// relies on them.
 
 import { parseRanges } from '../../shared/addresses.ts'
 import type { Config, ConfigKey } from '../../shared/config/schema.ts'
-import { tlsGroupOf, tlsListenerKeys } from '../../shared/config/services.ts'
+import {
+  isLocalListener,
+  serviceListeners,
+  tlsGroupOf,
+  tlsListenerKeys,
+  usedTlsGroups,
+} from '../../shared/config/services.ts'
 import { webTlsGroups } from '../../shared/config/tls-settings.ts'
+import type { EffectiveLine } from './resolution.ts'
 
 export function checkSecuritySettings(
   config: Config,
@@ -11,6 +19,7 @@ export function checkSecuritySettings(
 ): void {
   const wrong = (key: ConfigKey, text: string): void => complain(key, `${key}: ${text}`)
   checkClientCertificates(config, wrong)
+  checkProxies(config, wrong)
   for (const { id, certfile, keyfile } of config['ssl_options.sni_hosts']) {
     if (certfile === '' || keyfile === '')
       wrong('ssl_options.sni_hosts', `${id} needs certfile and keyfile`)
@@ -34,6 +43,32 @@ export function checkSecuritySettings(
   }
 }
 
+/** A file that tunes the metrics was probably written for a scraper on another machine. */
+export function findMetricsWarnings(config: Config, lines: readonly EffectiveLine[]): string[] {
+  const set = lines.filter(
+    ({ key, origin }) => key.startsWith('prometheus.') && origin !== 'default',
+  )
+  const [first] = set
+  const isDecided = set.some(({ key }) => /^prometheus\.(tcp|ssl)\b/.test(key))
+  if (first === undefined || isDecided || config['prometheus.authentication.enabled']) return []
+  return [
+    `${first.origin}: the metrics are served to this machine only. For others, add: prometheus.tcp.port = 15692`,
+  ]
+}
+
+function checkProxies(config: Config, wrong: (key: ConfigKey, text: string) => void): void {
+  if (config.trusted_proxies.length > 0) return
+  const open = Object.values(serviceListeners)
+    .flat()
+    .filter(({ key }) => config[key].some((address) => !isLocalListener(config, key, address)))
+    .flatMap(({ proxy }) => (proxy !== undefined && config[proxy] ? proxy : []))
+  for (const key of new Set(open))
+    wrong(
+      key,
+      'anybody who reaches the port could claim any address. Name the address or range of the proxy, as in: trusted_proxies.1 = 10.0.0.8',
+    )
+}
+
 function checkClientCertificates(
   config: Config,
   wrong: (key: ConfigKey, text: string) => void,
@@ -48,11 +83,17 @@ function checkClientCertificates(
     const hasOwnAuthority = verifies && config[`${group}.cacertfile`] !== ''
     if (config[`${group}.crlfile`] !== '' && !verifies)
       wrong(`${group}.crlfile`, `needs ${group}.verify = verify_peer`)
+    const isUsed = usedTlsGroups(config).includes(group)
+    if (isUsed && !verifies && config[`${group}.fail_if_no_peer_cert`])
+      wrong(
+        `${group}.fail_if_no_peer_cert`,
+        `needs ${group}.verify = verify_peer, or clients are not asked for a certificate`,
+      )
     if (hasOwnAuthority) continue
-    if (verifies && namesUsers)
+    if (verifies && (namesUsers || isUsed))
       wrong(
         `${group}.verify`,
-        `needs ${group}.cacertfile, or a certificate of any public authority would be a login`,
+        `needs ${group}.cacertfile, or a certificate of any public authority would be ${namesUsers ? 'a login' : 'accepted'}`,
       )
     if (config['management.ssl_cert_login'] && group === tlsGroupOf(config, 'management.ssl'))
       wrong(

@@ -1,8 +1,8 @@
 // Checks what other machines can reach, and whether that is encrypted.
 
+import { parseRanges } from '../../shared/addresses.ts'
 import type { Config } from '../../shared/config/schema.ts'
-import { listenerHost, serviceListeners, usedTlsGroups } from '../../shared/config/services.ts'
-import type { TlsGroup } from '../../shared/config/tls-settings.ts'
+import { isLocalListener, serviceListeners } from '../../shared/config/services.ts'
 import type { Finding } from './finding.ts'
 import { advice, unsafe } from './finding.ts'
 
@@ -11,7 +11,6 @@ interface ExposedListener {
   readonly name: string
   readonly isForMetrics: boolean
   readonly isPlain: boolean
-  readonly isProxied: boolean
 }
 
 /** The listeners that are not bound to a loopback address. */
@@ -19,16 +18,13 @@ export function exposedListeners(config: Config): ExposedListener[] {
   const plainPorts = config['ssl_options.allow_plain_ports']
   return Object.values(serviceListeners)
     .flat()
-    .flatMap(({ key, tls, proxy }) =>
+    .flatMap(({ key, tls }) =>
       config[key]
-        .filter(
-          (address) => !/^(127\.[\d.]+|::1|localhost)$/.test(listenerHost(config, key, address)),
-        )
+        .filter((address) => !isLocalListener(config, key, address))
         .map(({ port }) => ({
           name: `${key} (${port})`,
           isForMetrics: key.startsWith('prometheus.'),
           isPlain: !tls || plainPorts.includes(String(port)),
-          isProxied: proxy !== undefined && config[proxy],
         })),
     )
 }
@@ -59,12 +55,12 @@ export function* checkListeners(config: Config): Generator<Finding> {
       'Let only Prometheus reach that port, or set prometheus.authentication.enabled.',
     )
   }
-  const proxied = namesOf(({ isProxied }) => isProxied)
-  if (proxied !== '' && config.trusted_proxies.length === 0) {
+  const proxyRanges = config.trusted_proxies.flatMap((text) => parseRanges(text) ?? [])
+  if (exposed.length > 0 && proxyRanges.some(({ bits }) => bits === 0)) {
     yield advice(
       'proxy_trusted',
-      `Whoever reaches ${proxied} can claim the address of any other machine by a PROXY header.`,
-      'Set trusted_proxies, or let only the proxy reach that port.',
+      'Everybody counts as a proxy, and can claim the address of any other machine.',
+      'Keep only the addresses of your proxies in trusted_proxies.',
     )
   }
   if (exposed.length > 0 && !Number.isFinite(config.max_connections_per_address)) {
@@ -72,25 +68,6 @@ export function* checkListeners(config: Config): Generator<Finding> {
       'no_address_limit',
       'One machine can open connections until the broker has to refuse all others.',
       'Set max_connections_per_address.',
-    )
-  }
-  for (const group of usedTlsGroups(config)) yield* checkClientCertificates(config, group)
-}
-
-function* checkClientCertificates(config: Config, group: TlsGroup): Generator<Finding> {
-  const verifies = config[`${group}.verify`] === 'verify_peer'
-  if (verifies && config[`${group}.cacertfile`] === '') {
-    yield unsafe(
-      'any_authority',
-      'Client certificates of every public authority are accepted.',
-      `Set ${group}.cacertfile to your own authority.`,
-    )
-  }
-  if (!verifies && config[`${group}.fail_if_no_peer_cert`]) {
-    yield unsafe(
-      'peer_not_verified',
-      `${group}.fail_if_no_peer_cert has no effect, since clients are not asked for a certificate.`,
-      `Set ${group}.verify = verify_peer.`,
     )
   }
 }

@@ -104,7 +104,7 @@ export const securitySettings = {
   trusted_proxies: {
     type: 'list',
     default: [],
-    doc: 'Addresses or ranges of proxies whose `X-Forwarded-For` names the client of the HTTP API or of a WebSocket. If set, only they may connect to a listener with `proxy_protocol`.',
+    doc: 'Addresses or ranges of proxies whose `X-Forwarded-For` names the client of the HTTP API or of a WebSocket. Only they may connect to a listener with `proxy_protocol`, which needs this list unless it is bound to a loopback address.',
   },
   'login_throttle.enabled': {
     type: 'boolean',

@@ -111,6 +111,15 @@ export function listenerHost(config: Config, key: ListenerKey, { host }: Listene
   }
 }
 
+/** Whether only this machine can reach a listener. */
+export function isLocalListener(
+  config: Config,
+  key: ListenerKey,
+  address: ListenerAddress,
+): boolean {
+  return /^(127\.[\d.]+|::1|localhost)$/.test(listenerHost(config, key, address))
+}
+
 /** The settings that a TLS listener goes by: its own if it has a certificate, else `ssl_options`. */
 export function tlsGroupOf(config: Config, key: ListenerKey): TlsGroup {
   return (

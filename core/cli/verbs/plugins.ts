@@ -1,6 +1,8 @@
 // The verbs of rabbitmq-plugins. Warren has no plugins, but much of what they add to RabbitMQ is built in.
-// Scripts that enable such a plugin succeed. No broker has to run.
+// Scripts that enable such a plugin succeed, unless a list of plugins keeps its ports closed. No broker has to run.
 
+import { portPlugins } from '../../config/plugins.ts'
+import { readRabbitSetup } from '../../config/rabbit-setup.ts'
 import { CliError, exitCodes } from '../errors.ts'
 import type { Options, Verb } from '../verb.ts'
 
@@ -40,16 +42,17 @@ const plugins = { name: 'plugin', many: true, choices: builtIn } as const
 export const pluginVerbs: readonly Verb[] = [
   {
     name: 'list',
-    about: 'list what is built in',
+    about: 'list what is built in and enabled',
     arguments: [{ name: 'pattern', optional: true }],
     options: {
       minimal: { short: 'm', about: 'names only' },
-      enabled: { short: 'e', about: 'those that are enabled: all of them' },
+      enabled: { short: 'e', about: 'those that are enabled' },
       'implicitly-enabled': { short: 'E', about: 'the same' },
       verbose: { short: 'v', about: '', ignored: true },
     },
     run: (call, pattern = '') => {
-      const names = builtIn.filter((name) => name.includes(pattern))
+      const { closed } = readPluginList()
+      const names = builtIn.filter((name) => name.includes(pattern) && !closed.includes(name))
       const lines = call.has('minimal') ? names : names.map((name) => `[E*] ${name}`)
       return {
         text: lines.join('\n'),
@@ -64,8 +67,8 @@ export const pluginVerbs: readonly Verb[] = [
       arguments: [{ ...plugins, optional: true }],
       options: where,
       run: (_, ...wanted) => {
-        requireBuiltIn(wanted)
-        return wanted.map((plugin) => `${plugin} is built in, and always enabled`).join('\n')
+        requireEnabled(wanted)
+        return wanted.map(describeEnabled).join('\n')
       },
     }),
   ),
@@ -75,7 +78,7 @@ export const pluginVerbs: readonly Verb[] = [
     arguments: [plugins],
     options: where,
     run: (_, ...wanted) => {
-      requireBuiltIn(wanted)
+      requireEnabled(wanted)
       return wanted.map((plugin) => `Plugin ${plugin} is enabled`).join('\n')
     },
   },
@@ -86,18 +89,43 @@ export const pluginVerbs: readonly Verb[] = [
     options: where,
     run: () => {
       throw new CliError(
-        'what is built in cannot be disabled; a protocol stops when its listener is set to none, as in mqtt.listeners.tcp = none',
+        'what is built in cannot be disabled; a protocol stops when enabled_plugins lacks it, or its listener is set to none, as in mqtt.listeners.tcp = none',
         exitCodes.unavailable,
       )
     },
   },
 ]
 
-function requireBuiltIn(wanted: readonly string[]): void {
-  const missing = wanted
-    .flatMap((name) => name.split(/[\s,]+/))
-    .filter((name) => name !== '' && !builtIn.includes(name))
-  if (missing.length === 0) return
-  const text = `The following plugins were not found: ${missing.join(', ')} (Warren has no such thing)`
-  throw new CliError(text, exitCodes.data)
+/** The plugins whose ports a list keeps closed, and where that list is. */
+function readPluginList(): { readonly closed: readonly string[]; readonly origin?: string } {
+  const problems: string[] = []
+  const list = readRabbitSetup({ env: process.env, readsSystemFolder: true }, problems, []).plugins
+  if (problems.length > 0) throw new CliError(problems.join('\n'), exitCodes.data)
+  if (list === undefined) return { closed: [] }
+  return {
+    closed: [...portPlugins.keys()].filter((name) => !list.names.has(name)),
+    origin: list.origin,
+  }
+}
+
+function describeEnabled(plugin: string): string {
+  return plugin === 'rabbitmq_prometheus' && readPluginList().origin === undefined
+    ? `${plugin} is built in; other machines need the setting prometheus.tcp.port = 15692`
+    : `${plugin} is built in, and enabled`
+}
+
+function requireEnabled(wanted: readonly string[]): void {
+  const names = wanted.flatMap((name) => name.split(/[\s,]+/))
+  const missing = names.filter((name) => name !== '' && !builtIn.includes(name))
+  if (missing.length > 0) {
+    const text = `The following plugins were not found: ${missing.join(', ')} (Warren has no such thing)`
+    throw new CliError(text, exitCodes.data)
+  }
+  const { closed, origin } = readPluginList()
+  const absent = names.filter((name) => closed.includes(name))
+  if (absent.length > 0)
+    throw new CliError(
+      `add ${absent.join(', ')} to ${origin}, and restart the broker`,
+      exitCodes.unavailable,
+    )
 }

@@ -309,8 +309,10 @@ test.each(['management', 'prometheus'] as const)(
     expect(addressWith(tls)).toBe('127.0.0.1')
     expect(addressWith(tls, `${name}.tcp.port=2`)).toBe('')
     expect(addressWith(tls, `${name}.tcp.ip=0.0.0.0`)).toBe('0.0.0.0')
-    expect(addressWith(`${name}.ssl=none`)).toBe('')
-    expect(addressWith('listeners.ssl.a=1')).toBe('')
+    const guarded = 'prometheus.authentication.enabled=true'
+    expect(addressWith(tls, guarded)).toBe('127.0.0.1')
+    expect(addressWith(`${name}.ssl=none`, guarded)).toBe('')
+    expect(addressWith('listeners.ssl.a=1', guarded)).toBe('')
   },
 )
 
@@ -337,7 +339,7 @@ test.each([
   expect(problemsOf(withTls)).toEqual([
     expect.stringMatching(/^advanced.config: \w+ has no effect/),
   ])
-  expect(problemsOf(withTls + line)).toEqual([])
+  expect(problemsOf(`${withTls}ssl_options.cacertfile = ca\n${line}`)).toEqual([])
 })
 
 test.each([

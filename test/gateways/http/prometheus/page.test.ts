@@ -29,7 +29,7 @@ import { root } from '../../../support/source-tree.ts'
 
 const intro = `# Metrics for Prometheus
 
-Warren serves its metrics on port 15692, without a login unless \`prometheus.authentication.enabled\` is set. They have the names that RabbitMQ 4 gives them, so dashboards such as [RabbitMQ-Overview](https://grafana.com/grafana/dashboards/10991) work.
+Warren serves its metrics on port 15692, to its own machine. \`prometheus.tcp.port = 15692\` or the plugin \`rabbitmq_prometheus\` in \`enabled_plugins\` opens them to everybody, and \`prometheus.authentication.enabled = true\` to users with the tag \`monitoring\`. They have the names that RabbitMQ 4 gives them, so dashboards such as [RabbitMQ-Overview](https://grafana.com/grafana/dashboards/10991) work.
 
 \`\`\`yaml
 scrape_configs:
