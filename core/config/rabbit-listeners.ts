@@ -1,6 +1,7 @@
 // Opens no more than RabbitMQ would with the same variables and plugins. Warren's own variables and `--set` mean
 // nothing to RabbitMQ, so what they ask for is always opened.
 
+import type { Config } from '../../shared/config/schema.ts'
 import { settingTable } from '../../shared/config/schema.ts'
 import { formatHost } from '../../shared/listening-address.ts'
 import { judgeForeignKey } from './foreign-keys.ts'
@@ -8,6 +9,7 @@ import { resolveKey } from './key.ts'
 import type { PluginList } from './plugins.ts'
 import { portPlugins } from './plugins.ts'
 import type { RabbitSetup } from './rabbit-setup.ts'
+import type { EffectiveLine } from './resolution.ts'
 import type { Assignment } from './syntax.ts'
 
 /** Returns the assignments with those that follow from the setup, and without those that it overrules. */
@@ -21,6 +23,19 @@ export function withRabbitListeners(
   return plugins === undefined
     ? [...onNodeAddress(given, setup), ...all]
     : forPlugins(all, plugins, warnings)
+}
+
+/** A file that tunes the metrics was probably written for a scraper on another machine. */
+export function findMetricsWarnings(config: Config, lines: readonly EffectiveLine[]): string[] {
+  const set = lines.filter(
+    ({ key, origin }) => key.startsWith('prometheus.') && origin !== 'default',
+  )
+  const [first] = set
+  const isDecided = set.some(({ key }) => /^prometheus\.(tcp|ssl)\b/.test(key))
+  if (first === undefined || isDecided || config['prometheus.authentication.enabled']) return []
+  return [
+    `${first.origin}: the metrics are served to this machine only. For others, add: prometheus.tcp.port = 15692`,
+  ]
 }
 
 /** RabbitMQ takes its two variables for the default of `listeners.tcp`. */

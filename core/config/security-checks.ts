@@ -11,7 +11,6 @@ import {
   usedTlsGroups,
 } from '../../shared/config/services.ts'
 import { webTlsGroups } from '../../shared/config/tls-settings.ts'
-import type { EffectiveLine } from './resolution.ts'
 
 export function checkSecuritySettings(
   config: Config,
@@ -41,19 +40,6 @@ export function checkSecuritySettings(
     if (!tlsPorts.includes(port))
       wrong('ssl_options.allow_plain_ports', `no TLS listener has the port ${port}`)
   }
-}
-
-/** A file that tunes the metrics was probably written for a scraper on another machine. */
-export function findMetricsWarnings(config: Config, lines: readonly EffectiveLine[]): string[] {
-  const set = lines.filter(
-    ({ key, origin }) => key.startsWith('prometheus.') && origin !== 'default',
-  )
-  const [first] = set
-  const isDecided = set.some(({ key }) => /^prometheus\.(tcp|ssl)\b/.test(key))
-  if (first === undefined || isDecided || config['prometheus.authentication.enabled']) return []
-  return [
-    `${first.origin}: the metrics are served to this machine only. For others, add: prometheus.tcp.port = 15692`,
-  ]
 }
 
 function checkProxies(config: Config, wrong: (key: ConfigKey, text: string) => void): void {
