@@ -282,7 +282,8 @@ export class Segments {
 
   memoryLeft(): number {
     const { arena, memoryBudget } = this.parts
-    return memoryBudget - arena.used() * arena.slabBytes
+    // In a small container, the rest of the process takes most of the watermark.
+    return Math.min(memoryBudget, arena.roomBytes() / 3) - arena.used() * arena.slabBytes
   }
 
   private retry(): void {

@@ -121,6 +121,12 @@ export class WalLog implements Log, StreamAppender {
   private readonly generationBytes: number
   private readonly staysSmall: WalLogParts['staysSmall']
   private readonly unsynced: BytesAhead
+  private readonly arena: Arena
+  /**
+   * Messages leave memory only when their generation is retired, while the next one fills. So neither a generation nor
+   * what waits for a sync may be larger than this part of the memory that is free.
+   */
+  private memoryShare = Number.POSITIVE_INFINITY
   /** Tells gateways how far the log is synced (see CommitProgress). */
   private readonly progress: Int32Array
   /** In this turn somebody was refused by `hasRoom`, and tries again after the next commit. */
@@ -163,6 +169,7 @@ export class WalLog implements Log, StreamAppender {
   constructor(parts: WalLogParts) {
     const { ring, bell, messages, reclaimer, arena } = parts
     this.ring = ring
+    this.arena = arena
     this.bell = bell
     this.messages = messages
     // The log thread uses a slab only while a record in the ring refers to it, so it never pins
@@ -297,8 +304,9 @@ export class WalLog implements Log, StreamAppender {
     // A message for more than `targetsMax` queues takes several enqueue records.
     const wanted = words + Math.ceil(queues / targetsMax) * 1024
     // The commit that has woken the shard is otherwise seen only at the end of this turn.
-    if (this.unsynced.bytes > unsyncedBytesMax) this.unsynced.release(this.ring.releasedTotal())
-    const has = this.drained() && this.unsynced.bytes <= unsyncedBytesMax && this.hasWords(wanted)
+    const bytesMax = Math.min(unsyncedBytesMax, this.memoryShare)
+    if (this.unsynced.bytes > bytesMax) this.unsynced.release(this.ring.releasedTotal())
+    const has = this.drained() && this.unsynced.bytes <= bytesMax && this.hasWords(wanted)
     if (has) return true
     const isTaken = this.isFailing() && this.unsynced.bytes <= failingBytesMax
     if (isTaken) this.overflow.keepsAtomic = true
@@ -509,6 +517,7 @@ export class WalLog implements Log, StreamAppender {
     this.openRow = -1
     this.openSettle = -1
     if (this.drained()) this.overflow.keepsAtomic = false
+    this.memoryShare = Math.max(memoryShareMin, this.arena.freeBytes() / 6)
     if (this.checkpoint === undefined && this.isRollDue()) this.roll()
     if (this.checkpoint !== undefined) this.stepCheckpoint(this.checkpoint)
     const busy = this.ring.publish()
@@ -647,6 +656,7 @@ export class WalLog implements Log, StreamAppender {
   }
 
   private isRollDue(): boolean {
+    if (this.generationSize >= this.memoryShare) return true
     if (this.staysSmall?.() !== true) return this.generationSize >= this.generationBytes
     if (this.generationSize >= this.generationBytes / 8) return true
     return !this.isFailing() && this.segments.wantsRetirement(this.settles)
@@ -715,5 +725,7 @@ const unsyncedBytesMax: number = 32 * 1024 * 1024
  * They would otherwise hold up all that is behind them: logins, acknowledgements, and the purge that makes room.
  */
 const failingBytesMax: number = 256 * 1024 * 1024
+/** Each generation costs a checkpoint and a file. */
+const memoryShareMin: number = 2 * 1024 * 1024
 /** A busy shard looks for segments to delete only once in this many flushes. */
 const flushesPerCollect = 256
