@@ -8,20 +8,20 @@ import type { LinkLogin } from './logins.ts'
 import { amqpLogins, mqttLogins } from './logins.ts'
 import { readBridge } from './mqtt-bridge.ts'
 import type { ShovelDestination, ShovelSource } from './shovel.ts'
-import { readShovel } from './shovel.ts'
+import { readShovel, shovelDefaultVhost } from './shovel.ts'
+import { checkShovelSafety } from './shovel-safety.ts'
 import type { Upstreams } from './upstream.ts'
 import { checkUpstreamSet, readUpstream } from './upstream.ts'
-import { maskedUri, withoutPasswords } from './uri.ts'
+import { denyLoopbackKey, isLocalUri, maskedUri, withoutPasswords } from './uri.ts'
 
 /** Throws DefinitionError for a wrong value. Gives the logins of its link. */
 type Check = (value: unknown, vhost: string, upstreams?: Upstreams) => LinkLogin[]
 
-/** The vhost of a shovel's URI that names none, as in RabbitMQ. */
-export const shovelDefaultVhost = '/'
-
 const checks: Readonly<Record<string, Check>> = {
   shovel: (value) => {
-    const { destination, source } = readShovel(value)
+    const shovel = readShovel(value)
+    const { destination, source } = shovel
+    checkShovelSafety(shovel)
     return [...loginsOfEnd('src-uri', source), ...loginsOfEnd('dest-uri', destination)]
   },
   'federation-upstream': (value, vhost) =>
@@ -58,6 +58,19 @@ export function checkLinkParameter(
     if (error instanceof DefinitionError) return { problem: error.message, logins: [] }
     throw error
   }
+}
+
+/**
+ * The value of a parameter, or each member of a set, with `deny-loopback` if it names a host. The key is stored with
+ * the definition, so it holds after restarts, on every node, and in exports.
+ */
+export function withLoopbackDenied(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withLoopbackDenied)
+  if (!isJsonObject(value)) return value
+  const uris = ['uri', 'src-uri', 'dest-uri'].flatMap((key) => value[key] ?? [])
+  // A member of a set could otherwise turn off the key of its upstream.
+  const isMarked = denyLoopbackKey in value || !uris.every((uri) => isLocalUri(String(uri)))
+  return isMarked ? { ...value, [denyLoopbackKey]: true } : value
 }
 
 /** The value of a parameter without the passwords in its URIs, keys that end in `secret`, and a webhook's headers. */

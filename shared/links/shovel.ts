@@ -20,6 +20,9 @@ import { readUris } from './uri.ts'
 import type { WebhookEnd } from './webhook.ts'
 import { readWebhook } from './webhook.ts'
 
+/** The vhost of a shovel's URI that names none, as in RabbitMQ. */
+export const shovelDefaultVhost = '/'
+
 export interface ShovelDefinition {
   readonly source: ShovelSource
   readonly destination: ShovelDestination

@@ -3,7 +3,8 @@
 import type { Config } from '../config/schema.ts'
 import type { JsonObject } from '../message/json-table.ts'
 import { isJsonObject } from '../message/json-table.ts'
-import { checkLinkParameter, shovelDefaultVhost } from './parameters.ts'
+import { checkLinkParameter } from './parameters.ts'
+import { shovelDefaultVhost } from './shovel.ts'
 
 type StaticShovel = Config['shovel.static'][number]
 

@@ -18,7 +18,12 @@ export interface LinkUri {
   /** The decoded path without its first slash; undefined if that is empty. */
   readonly vhost: string | undefined
   readonly query: URLSearchParams
+  /** Whether the host may not be this machine, where services trust whoever connects. */
+  readonly deniesLoopback: boolean
 }
+
+/** The key of a definition that sets `deniesLoopback` for all its URIs. */
+export const denyLoopbackKey = 'deny-loopback'
 
 /** The schemes of a protocol with their default ports. Those that end in `s` use TLS. */
 export type Schemes = Readonly<Record<string, number>>
@@ -31,10 +36,16 @@ const uriPattern =
 
 /** The URI or list of URIs under `key`. Throws DefinitionError. */
 export function readUris(keys: Keys, key: string, schemes: Schemes = amqpSchemes): LinkUri[] {
-  return keys.texts(key).map((text) => parseUri(text, key, schemes))
+  const deniesLoopback = keys.flag(denyLoopbackKey)
+  return keys.texts(key).map((text) => parseUri(text, key, schemes, deniesLoopback))
 }
 
-export function parseUri(text: string, key: string, schemes: Schemes): LinkUri {
+export function parseUri(
+  text: string,
+  key: string,
+  schemes: Schemes,
+  deniesLoopback = false,
+): LinkUri {
   const [, scheme = '', user, password, host = '', port, path = '', query] =
     uriPattern.exec(text) ?? []
   if (!Object.hasOwn(schemes, scheme) || Number(port) > 65_535 || (host === '' && port)) {
@@ -61,7 +72,13 @@ export function parseUri(text: string, key: string, schemes: Schemes): LinkUri {
     password: decode(password),
     vhost,
     query: readQuery(query ?? '', key),
+    deniesLoopback,
   }
+}
+
+/** Whether the text is a URI without a host, which means this node. */
+export function isLocalUri(text: string): boolean {
+  return text.startsWith('amqp') && uriPattern.exec(text)?.[4] === ''
 }
 
 const queryRules: readonly (readonly [name: string, pattern: RegExp, expected: string])[] = [

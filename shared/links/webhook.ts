@@ -6,7 +6,7 @@ import type { Keys } from './keys.ts'
 import { DefinitionError } from './keys.ts'
 import { readSecrets } from './signature.ts'
 import type { LinkUri } from './uri.ts'
-import { parseUri } from './uri.ts'
+import { denyLoopbackKey, parseUri } from './uri.ts'
 
 export interface WebhookEnd {
   readonly protocol: 'http'
@@ -16,9 +16,13 @@ export interface WebhookEnd {
   readonly path: string
   /** Their names are in lower case. */
   readonly headers: Readonly<Record<string, string>>
+  /** The headers of messages, in lower case, whose values the receiver takes as `X-NAME`. */
+  readonly messageHeaders: readonly string[]
   readonly secrets: readonly Uint8Array[]
   readonly timeoutMs: number
   readonly attemptsMax: number
+  /** The author's word that a source on another broker keeps what is rejected, which AMQP cannot ask. */
+  readonly hasRemoteDeadLetters: boolean
   readonly retryDelayMs: number
   readonly retryDelayMsMax: number
   /** Undefined: the body of a request is that of one message. */
@@ -39,9 +43,11 @@ export function readWebhook(keys: Keys): WebhookEnd {
     uris: [uri],
     path,
     headers: { ...(uri.user && { authorization: `Basic ${login}` }), ...readHeaders(keys) },
+    messageHeaders: readMessageHeaders(keys),
     secrets: keys.any('dest-secret') === undefined ? [] : readSecrets(keys, 'dest-secret'),
     timeoutMs: keys.duration('dest-timeout') || 30_000,
     attemptsMax: keys.integer('dest-max-attempts', 1) ?? Number.POSITIVE_INFINITY,
+    hasRemoteDeadLetters: keys.flag('src-dead-letters') ?? false,
     retryDelayMs: keys.duration('dest-retry-delay') || 1000,
     retryDelayMsMax: keys.duration('dest-max-retry-delay') || 300_000,
     batchSize: keys.integer('dest-batch-size', 1, 10_000),
@@ -66,9 +72,14 @@ function readUrl(keys: Keys): { readonly uri: LinkUri; readonly path: string } {
   const server = `${protocol}//${username}:${password}@${host}?${query.filter(isOption).join('&')}`
   const rest = query.filter((part) => !isOption(part)).join('&')
   return {
-    uri: parseUri(server, 'dest-uri', { http: 80, https: 443 }),
+    uri: parseUri(server, 'dest-uri', { http: 80, https: 443 }, keys.flag(denyLoopbackKey)),
     path: rest === '' ? pathname : `${pathname}?${rest}`,
   }
+}
+
+function readMessageHeaders(keys: Keys): string[] {
+  const key = 'dest-message-headers'
+  return keys.any(key) === undefined ? [] : keys.texts(key).map((name) => name.toLowerCase())
 }
 
 function readHeaders(keys: Keys): Record<string, string> {

@@ -30,6 +30,16 @@ it.each([
   [{ 'dest-qeue': 'q' }, 'unknown here: dest-qeue'],
   [{ 'dest-protocol': 'amqp10' }, 'dest-address is required'],
   [{ 'ack-mode': 'no-ack', 'src-delete-after': 1 }, 'cannot be combined'],
+  [{ 'dest-uri': 'amqp:///%2F', 'dest-queue': 'q' }, 'back into its own source'],
+  [
+    { 'src-uri': 'amqp://HOST:5672', 'dest-exchange': '', 'dest-exchange-key': 'q' },
+    'its own source',
+  ],
+  [
+    { 'src-uri': 'amqp://host', 'dest-protocol': 'amqp10', 'dest-address': '/queues/q' },
+    'its own source',
+  ],
+  [{ 'src-queue': undefined, 'src-exchange': 'x', 'dest-uri': 'amqp://' }, 'its own source'],
   [{ 'src-prefetch-count': 70_000 }, 'from 0 to 65535'],
   [{ 'dest-publish-properties': { expiration: 'soon' } }, 'number of milliseconds'],
 ])('refuses a shovel with %j', (keys, text) => {

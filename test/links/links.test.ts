@@ -23,6 +23,7 @@ import {
   shovelsOfAnyBroker,
   sitesOf,
 } from './any-broker.ts'
+import { linksLoseNothing } from './losses.ts'
 import type { Site } from './site.ts'
 import { numbered } from './site.ts'
 import { shovelsFromStreams } from './stream-sources.ts'
@@ -436,6 +437,8 @@ describe('shovels', () => {
     expect(await near.texts('own.new', 1)).toEqual(['m'])
   })
 })
+
+describe('losses', () => linksLoseNothing(pair))
 
 describe('federation', () => {
   federationOfAnyBroker(pair)

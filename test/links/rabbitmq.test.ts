@@ -9,6 +9,7 @@ import { startWarren } from '../support/broker.ts'
 import { Clients } from '../support/clients.ts'
 import { federationOfAnyBroker, ringsOfAnyBroker, shovelsOfAnyBroker } from './any-broker.ts'
 import { restartableWarren, surviveFaults } from './faults.ts'
+import { linksLoseNothing } from './losses.ts'
 import { followMigrationGuide } from './migration.ts'
 import { isLongForm, Site } from './site.ts'
 import { shovelsFromStreams } from './stream-sources.ts'
@@ -43,6 +44,7 @@ describe.runIf(isLongForm)('with RabbitMQ', { timeout: 300_000 }, () => {
     federationOfAnyBroker(() => [warren, rabbit])
     shovelsFromStreams(() => [warren, rabbit])
     ringsOfAnyBroker(() => [warren, rabbit])
+    linksLoseNothing(() => [warren, rabbit])
   })
 
   describe('links of RabbitMQ', () => {

@@ -98,6 +98,7 @@ describeBrokers(
       await setWebhook(site, `http://ada:p%40ss@${receiver.address}/in/token?a=%20b`, {
         'dest-secret': [secret, otherSecret],
         'dest-headers': { 'X-Api-Key': 'key' },
+        'dest-message-headers': ['Tries', 'shovel'],
       })
       const request = await receiver.next()
       expect(request.url).toBe('/in/token?a=%20b')
@@ -110,7 +111,7 @@ describeBrokers(
         'x-message-id': 'm.1',
         'x-routing-key': 'q',
         'x-shovel': 'hook',
-        'x-tenant': 'Zo%C3%AB%0D%0AHost: evil',
+        'x-message-header-tenant': 'Zo%C3%AB%0D%0AHost: evil',
         'x-tries': '[1]',
       })
       for (const key of [secret, otherSecret])
@@ -121,6 +122,114 @@ describeBrokers(
       expect((await site.api.get(`/consumers/${site.vhost}`)).body).toMatchObject([
         { consumer_timeout: 0 },
       ])
+    })
+
+    it('lets no header of a publisher pose as one that servers trust', async () => {
+      const [site, receiver] = [await Site.on(use().broker), await startReceiver()]
+      const names = ['forwarded-user', 'http-method-override', 'real_ip', 'of-any-proxy']
+      await site.fill('q', ['a'], { headers: Object.fromEntries(names.map((name) => [name, 'x'])) })
+      await setWebhook(site, `http://${receiver.address}`)
+      const chosen = Object.entries((await receiver.next()).headers).filter(
+        ([, value]) => value === 'x',
+      )
+      expect(chosen.map(([name]) => name)).toEqual(names.map((name) => `x-message-header-${name}`))
+    })
+
+    it('stops at 410, and keeps its messages until it is restarted', async () => {
+      const [site, receiver] = [await Site.on(use().broker), await startReceiver()]
+      await site.fill('dead')
+      await site.channel.assertQueue('q', { deadLetterExchange: '', deadLetterRoutingKey: 'dead' })
+      await site.publish('', 'q', ['a', 'b'])
+      await setWebhook(site, `http://${receiver.address}`, {
+        'dest-max-attempts': 1,
+        'reconnect-delay': 0.001,
+      })
+      ;(await receiver.next()).response.writeHead(410).end()
+      await site.status('shovels', {
+        state: 'terminated',
+        reason: expect.stringMatching(/410 \(Gone\).*has stopped/),
+      })
+      await expect
+        .poll(() => site.channel.checkQueue('q'))
+        .toMatchObject({ messageCount: 2, consumerCount: 0 })
+      await site.api.delete(`/shovels/vhost/${site.vhost}/hook/restart`)
+      expect((await receiver.next()).text).toBe('a')
+    })
+
+    it('has dest-max-attempts only with a place for failures', async () => {
+      const site = await Site.on(use().broker)
+      await site.fill('plain')
+      await site.channel.assertQueue('stream', { arguments: { 'x-queue-type': 'stream' } })
+      await site.channel.assertQueue('missing', { deadLetterExchange: 'gone' })
+      await site.channel.assertQueue('unbound', { deadLetterExchange: 'amq.direct' })
+      const hook = {
+        'src-uri': site.localUri,
+        'dest-uri': `http://${(await startReceiver()).address}`,
+        'dest-max-attempts': 1,
+      }
+      for (const [keys, text] of [
+        [{ 'src-queue': 'plain' }, 'has no dead-letter exchange'],
+        [{ 'src-queue': 'undeclared' }, 'has no dead-letter exchange'],
+        [{ 'src-queue': 'stream' }, 'is a stream'],
+        [{ 'src-queue': 'missing' }, 'does not exist'],
+        [{ 'src-queue': 'unbound' }, 'to no queue'],
+        [{ 'src-exchange': 'amq.topic' }, 'use src-queue'],
+        [{ 'src-queue': 'plain', 'src-uri': site.uri }, 'src-dead-letters'],
+      ] as const) {
+        const { body } = await site.api.put(`/parameters/shovel/${site.vhost}/hook`, {
+          value: { ...hook, ...keys },
+        })
+        expect(body?.reason).toContain(text)
+      }
+      await site.setPolicy('^undeclared$', {
+        'dead-letter-exchange': '',
+        'dead-letter-routing-key': 'plain',
+      })
+      await site.set('shovel', 'hook', { ...hook, 'src-queue': 'undeclared' })
+      await site.set('shovel', 'hook', {
+        ...hook,
+        'src-queue': 'plain',
+        'src-uri': site.uri,
+        'src-dead-letters': true,
+      })
+    })
+
+    it.each([
+      ['amq.topic', 'a.#.*', {}, '#.q.#', {}],
+      ['amq.direct', 'other', {}, 'q', {}],
+      ['amq.headers', '', { kind: 'b' }, '', { kind: 'a' }],
+    ])(
+      'goes beyond dest-max-attempts while %s would drop the message',
+      async (exchange, wrongKey, wrong, key, right) => {
+        const [site, receiver] = [await Site.on(use().broker), await startReceiver()]
+        await site.fill('dead')
+        await site.channel.bindQueue('dead', exchange, wrongKey, wrong)
+        await site.channel.assertQueue('q', { deadLetterExchange: exchange })
+        await site.publish('', 'q', ['a'], { headers: { kind: 'a' } })
+        await setWebhook(site, `http://${receiver.address}`, { 'dest-max-attempts': 1 })
+        ;(await receiver.next()).response.writeHead(500).end()
+        const second = await receiver.next()
+        await site.status('shovels', { reason: expect.stringContaining('routes them to no queue') })
+        await site.channel.bindQueue('dead', exchange, key, right)
+        second.response.writeHead(500).end()
+        expect(await site.texts('dead', 1)).toEqual(['a'])
+      },
+    )
+
+    it('loses nothing by an imported dest-max-attempts without a place for failures', async () => {
+      const [site, receiver] = [await Site.on(use().broker), await startReceiver()]
+      await site.fill('q', ['a'])
+      const value = {
+        ...site.end('src', 'here', 'q'),
+        'dest-uri': `http://${receiver.address}`,
+        'dest-max-attempts': 1,
+        'dest-retry-delay': 0.01,
+      }
+      await site.api.post(`/definitions/${site.vhost}`, {
+        parameters: [{ component: 'shovel', name: 'hook', value }],
+      })
+      ;(await receiver.next()).response.writeHead(500).end()
+      expect(await receiver.next()).toMatchObject({ text: 'a', headers: { 'x-attempt': '2' } })
     })
 
     it('retries with backoff and the same id, dead-letters, and goes on in order', async () => {

@@ -62,7 +62,12 @@ describePage('hostile names and payloads', (use) => {
     await api.put(`/global-parameters/${path}`, { value: script })
     // The shovel fails, with the name in its reason.
     const links = {
-      shovel: { 'src-uri': 'amqp://', 'src-exchange': name, 'dest-uri': 'amqp://' },
+      shovel: {
+        'src-uri': 'amqp://',
+        'src-exchange': name,
+        'dest-uri': 'amqp://',
+        'dest-queue': 'q',
+      },
       'federation-upstream': { uri: `amqp:///${path}` },
       'mqtt-bridge': { uri: 'mqtt://127.0.0.1:1', topics: `"${script.replaceAll('"', '')}" in` },
     }

@@ -21,6 +21,7 @@ import type { Problem, ProblemKind, Severity } from './problem.ts'
 import { findStuckConsumers } from './stuck-consumers.ts'
 import { findThrottledLogins } from './throttled-logins.ts'
 import { findUnconsumedQueues } from './unconsumed-queues.ts'
+import { findUnknownUpstreams } from './unknown-upstreams.ts'
 import { findUnroutableMessages } from './unroutable-messages.ts'
 import { Watch } from './watch.ts'
 
@@ -35,6 +36,7 @@ const kinds: readonly ProblemKind[] = [
   findDifferingNodes,
   findOpenFiles,
   findFailedLinks,
+  findUnknownUpstreams,
   findThrottledLogins,
   findStuckConsumers,
   findFullQueues,

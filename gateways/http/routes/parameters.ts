@@ -2,8 +2,13 @@
 // Operator policies and limits of vhosts are shown among them.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import { checkLinkParameter, maskSecrets } from '../../../shared/links/parameters.ts'
+import {
+  checkLinkParameter,
+  maskSecrets,
+  withLoopbackDenied,
+} from '../../../shared/links/parameters.ts'
 import { readShovel } from '../../../shared/links/shovel.ts'
+import { failuresProblem } from '../../../shared/links/shovel-safety.ts'
 import { hidden } from '../../../shared/redaction.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
 import { checkAccess, hasAccess } from '../access.ts'
@@ -90,14 +95,12 @@ export async function setParameter(
   }
   const upstreams = api.topology.vhosts.get(vhost)?.parameters.get('federation-upstream')
   const { logins, problem } = checkLinkParameter(component, value, vhost, upstreams)
-  const isWebhook =
-    component === 'shovel' &&
-    problem === undefined &&
-    readShovel(value).destination.protocol === 'http'
+  const shovel = component === 'shovel' && problem === undefined ? readShovel(value) : undefined
+  const isAdministrator = hasAccess(user, 'administrator')
   if (
-    isWebhook &&
+    shovel?.destination.protocol === 'http' &&
     api.settings['links.allowed_addresses'].length === 0 &&
-    !hasAccess(user, 'administrator')
+    !isAdministrator
   ) {
     throw notAuthorised(
       'Only administrators may define webhooks, unless links.allowed_addresses is set',
@@ -105,7 +108,11 @@ export async function setParameter(
   }
   const unchecked = logins.filter(({ key }) => key === undefined || key !== checkedKey)
   await checkLinkLogins(api, user, unchecked)
-  await api.command({ op: 'setParameter', vhost, component, name, value })
+  // Imports are not checked so: a broker has to take its own export, whatever has become of the queues.
+  const loss = shovel && failuresProblem(shovel, api.topology.vhosts)
+  if (loss !== undefined) throw badRequest(`Validation failed\n\n${loss}\n`)
+  const stored = isAdministrator || problem !== undefined ? value : withLoopbackDenied(value)
+  await api.command({ op: 'setParameter', vhost, component, name, value: stored })
 }
 
 function* parametersOf(record: VhostRecord): Generator<Parameter> {

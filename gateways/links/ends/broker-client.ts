@@ -11,6 +11,7 @@ import type { Destination, Source } from '../runtime/ends.ts'
 type DeclarationName =
   | 'queueDeclare'
   | 'queueBind'
+  | 'queueUnbind'
   | 'queueDelete'
   | 'exchangeDeclare'
   | 'exchangeBind'
@@ -24,7 +25,11 @@ export type Declaration = { [K in DeclarationName]: DeclarationOf<K> }[Declarati
 export interface Declared {
   readonly queue: string
   readonly messages: number
+  readonly consumers: number
 }
+
+/** The argument that marks the queues and exchanges which links declare for themselves. */
+export const purposeArgument = 'x-internal-purpose'
 
 export interface ConsumeOptions {
   readonly queue: string
@@ -40,6 +45,8 @@ export interface PublishOptions {
   readonly ackMode: AckMode
   /** The queue that all messages are routed to, if there is one. When it is deleted, the link fails. */
   readonly queue: string | undefined
+  /** Without `queue`: hears of each message that its exchange could not route. */
+  readonly onUnroutable?: () => void
 }
 
 /** It serves one source or one destination. */
@@ -91,6 +98,15 @@ export async function declareIfMissing(
 export function durableQueue(queue: string, table: FieldTable): DeclarationOf<'queueDeclare'> {
   const flags = { passive: false, durable: true, exclusive: false, autoDelete: false }
   return { op: 'queueDeclare', queue, ...flags, arguments: table }
+}
+
+/** It gets its name from the broker, and goes with the connection. */
+export function temporaryQueue(): DeclarationOf<'queueDeclare'> {
+  return { ...durableQueue('', []), durable: false, exclusive: true }
+}
+
+export function deleteQueue(client: BrokerClient, queue: string): Promise<Declared> {
+  return client.declare({ op: 'queueDelete', queue, ifUnused: false, ifEmpty: false })
 }
 
 export function cancelledText(queue: string): string {

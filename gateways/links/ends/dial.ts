@@ -22,7 +22,7 @@ export async function dial(attempt: Attempt, uri: LinkUri): Promise<Socket> {
   const timeoutMs = connectTimeoutMs(uri)
   let timer: NodeJS.Timeout | undefined
   try {
-    const lookup = guardedLookup(host, attempt.host.settings['links.allowed_addresses'])
+    const lookup = guardedLookup(uri, attempt.host.settings['links.allowed_addresses'])
     const socket = uri.isTls
       ? connectTls({ host, port, lookup, ...(await tlsOptionsOf(uri)) }, attempt.host.pace)
       : connect({ host, port, lookup })

@@ -7,14 +7,12 @@ import { UriRotation } from '../ends/connect.ts'
 import { connectLocal } from '../ends/local/client.ts'
 import type { Attempt } from '../runtime/attempt.ts'
 import type { LinkTask } from '../runtime/link.ts'
+import { keepRenewing } from '../runtime/renewal.ts'
 import { removeUserId, routeTo } from '../runtime/transforms.ts'
 import type { BindingWatch } from './binding-watch.ts'
 import { addExchangeHop } from './received-from.ts'
 import { watchSubscriptions } from './subscription-watch.ts'
 import { UpstreamResources } from './upstream-resources.ts'
-
-/** Nothing tells a consumer that an exchange was deleted, so the link checks that this often. */
-const checkIntervalMs = 30_000
 
 export function exchangeLink(
   exchange: ExchangeRecord,
@@ -28,8 +26,7 @@ export function exchangeLink(
   /** Keeps what is declared at the upstream up to date, and deletes it when the link is removed. */
   const maintain = (attempt: Attempt, resources: UpstreamResources): void => {
     const update = coalesced(attempt, () => resources.updateBindings())
-    const check = coalesced(attempt, () => resources.check())
-    const timer = setInterval(check, checkIntervalMs)
+    keepRenewing(attempt, uris.current().shown, upstream.reconnectDelayMs, () => resources.renew())
     bindings.add(exchange, update)
     watchSubscriptions(attempt, exchange, (keys) => {
       resources.subscriptions = keys.map((routingKey) => ({ routingKey, arguments: [] }))
@@ -37,7 +34,6 @@ export function exchangeLink(
     })
     update()
     attempt.defer(async () => {
-      clearInterval(timer)
       bindings.remove(exchange, update)
       const isRemoved = attempt.ending === 'removed' || exchange.deleted
       if (isRemoved && !upstream.keepsQueue) await resources.delete()

@@ -9,13 +9,13 @@ import type { RouteTarget, VhostRecord } from '../../../shared/topology/records.
 import type { Topology } from '../../../shared/topology/topology.ts'
 import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 import type { LinkHost } from '../../host/link-host.ts'
+import { purposeArgument } from '../ends/broker-client.ts'
 import type { LinkPlan } from '../runtime/link.ts'
 import type { LinkPlanner } from '../runtime/links.ts'
 import { BindingWatch } from './binding-watch.ts'
 import { DemandWatch } from './demand-watch.ts'
 import { exchangeLink } from './exchange-link.ts'
 import { queueLink } from './queue-link.ts'
-import { purposeArgument } from './upstream-resources.ts'
 import { namesUpstreams, UpstreamSearch } from './upstream-search.ts'
 
 export class FederationPlanner implements LinkPlanner {
@@ -104,7 +104,7 @@ export class FederationPlanner implements LinkPlanner {
   }
 }
 
-/** What federation itself has declared is never federated, or a policy for all names would not end. */
+/** What links have declared for themselves is never federated, or a policy for all names would not end. */
 function isFederated(resource: RouteTarget): boolean {
   if (resource.policy === undefined || !namesUpstreams(resource.policy)) return false
   if (fieldOf(resource.arguments, purposeArgument) !== undefined) return false

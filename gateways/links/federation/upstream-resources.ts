@@ -16,20 +16,21 @@ import type { FieldEntry } from '../../../shared/message/value.ts'
 import { integerOf, longField, tableField, textField } from '../../../shared/message/value.ts'
 import { mapKey } from '../../../shared/text-map.ts'
 import type { BindingRecord, ExchangeRecord } from '../../../shared/topology/records.ts'
-import type { BrokerClient, DeclarationOf } from '../ends/broker-client.ts'
+import type { BrokerClient, DeclarationOf, Declared } from '../ends/broker-client.ts'
 import {
   BrokerError,
   declareIfMissing,
+  deleteQueue,
   durableQueue,
   lookUp,
+  purposeArgument,
   unlessRefused,
 } from '../ends/broker-client.ts'
 import { connectBroker } from '../ends/connect.ts'
 import type { Attempt } from '../runtime/attempt.ts'
+import { lastingName } from '../runtime/lasting-name.ts'
 import { textTable } from '../runtime/transforms.ts'
 
-/** The argument that marks queues and exchanges of federation. */
-export const purposeArgument = 'x-internal-purpose'
 const purpose: FieldEntry = [purposeArgument, textField('federation')]
 /** The argument with the hops of a binding. */
 const boundFrom = 'x-bound-from'
@@ -59,22 +60,27 @@ export class UpstreamResources {
   /** The bindings of the current internal exchange, by `identityOf`. */
   private bound: Map<string, Binding> = new Map()
 
-  private constructor(link: FederatedExchange, client: BrokerClient) {
+  private constructor(link: FederatedExchange, client: BrokerClient, ownName: string) {
     const { name, vhost } = link.exchange
     this.link = link
     this.client = client
     this.clusterName = link.attempt.host.settings.cluster_name
     this.source = link.upstream.exchange ?? name
-    const parts = [this.clusterName]
+    const parts = [ownName]
     if (client.site.vhost !== vhost.name) parts.push(vhost.name, name)
     else if (this.source !== name) parts.push(name)
     this.queue = shortened(`federation: ${this.source} -> ${parts.join(':')}`)
   }
 
   static async declare(link: FederatedExchange): Promise<UpstreamResources> {
-    const resources = new UpstreamResources(link, await connect(link))
+    const resources = new UpstreamResources(
+      link,
+      await connect(link),
+      await lastingName(link.attempt.host),
+    )
     await declareIfMissing(resources.client, resources.sourceExchange())
-    await resources.declareQueue()
+    const { consumers } = await resources.declareQueue()
+    if (consumers > 0) throw new Error(resources.takenText())
     const hasA = await lookUp(resources.client, resources.internalExchange('A'))
     const hasB = await lookUp(resources.client, resources.internalExchange('B'))
     // If both are there, a switch was interrupted, and neither may go before the other is complete.
@@ -97,32 +103,49 @@ export class UpstreamResources {
     await this.send('exchangeUnbind', without(before, wanted))
   }
 
-  /** Rejects if one of the exchanges is gone. */
-  async check(): Promise<void> {
+  /** Makes all bindings again, and gives the number of requests. Rejects if one of the exchanges is gone. */
+  async renew(): Promise<number> {
     for (const exchange of [this.sourceExchange(), this.internalExchange(this.suffix)]) {
       await this.client.declare({ ...exchange, passive: true })
     }
+    // `bound` is asked for each batch, so that what `updateBindings` has removed meanwhile does not come back.
+    for (const batch of batchesOf([...this.bound.keys()])) {
+      await this.send(
+        'exchangeBind',
+        batch.flatMap((identity) => this.bound.get(identity) ?? []),
+      )
+    }
+    return 2 + this.bound.size
   }
 
   /** The internal exchange is auto-delete, so it goes with the queue. */
   async delete(): Promise<void> {
-    const { client, queue } = this
-    await client.declare({ op: 'queueDelete', queue, ifUnused: false, ifEmpty: false })
+    await deleteQueue(this.client, this.queue)
   }
 
-  private async declareQueue(): Promise<void> {
+  /** Two links on one queue would get half of the messages each, and remove each other's bindings. */
+  private takenText(): string {
+    return (
+      `the upstream queue '${this.queue}' has a consumer already. That is a broken connection of this link which ` +
+      'the upstream has not noticed yet, a second upstream for the same place, or another broker with this ' +
+      'cluster_name: give each its own'
+    )
+  }
+
+  private async declareQueue(): Promise<Declared> {
     const { attempt, upstream } = this.link
     const { expiresMs, messageTtlMs, queueType } = upstream
     const table: FieldEntry[] = [purpose, ['x-queue-type', textField(queueType)]]
     if (expiresMs !== undefined) table.push(['x-expires', longField(expiresMs)])
     if (messageTtlMs !== undefined) table.push(['x-message-ttl', longField(messageTtlMs)])
     const queue = durableQueue(this.queue, table)
-    if (await unlessRefused(ReplyCode.PRECONDITION_FAILED, this.client.declare(queue))) return
-    await declareIfMissing(this.client, queue)
+    const declared = await unlessRefused(ReplyCode.PRECONDITION_FAILED, this.client.declare(queue))
+    if (declared !== undefined) return declared
     attempt.host.log.warn(
       `${attempt.title}: the upstream queue '${this.queue}' keeps its old expires, message-ttl and ` +
         'queue-type, since it may have messages; delete it there to get the new ones',
     )
+    return declareIfMissing(this.client, queue)
   }
 
   private async switchTo(suffix: Suffix): Promise<void> {
@@ -148,8 +171,7 @@ export class UpstreamResources {
 
   private async send(op: 'exchangeBind' | 'exchangeUnbind', bindings: Binding[]): Promise<void> {
     const ends = { source: this.source, destination: `${this.queue} ${this.suffix}` }
-    while (bindings.length > 0) {
-      const batch = bindings.splice(0, bindingsPerRoundTrip)
+    for (const batch of batchesOf(bindings)) {
       await Promise.all(batch.map((binding) => this.client.declare({ op, ...ends, ...binding })))
     }
   }
@@ -212,6 +234,11 @@ function identityOf(binding: Binding): string {
     identities.set(binding, identity)
   }
   return identity
+}
+
+function* batchesOf<T>(items: readonly T[]): Generator<T[]> {
+  for (let at = 0; at < items.length; at += bindingsPerRoundTrip)
+    yield items.slice(at, at + bindingsPerRoundTrip)
 }
 
 function without(these: Map<string, Binding>, those: Map<string, Binding>): Binding[] {

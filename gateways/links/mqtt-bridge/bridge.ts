@@ -11,6 +11,7 @@ import { bridgeClientPrefix } from '../../mqtt/mapping/topic.ts'
 import { ClientSocket, openSocket } from '../ends/client-socket.ts'
 import { UriRotation } from '../ends/connect.ts'
 import { Attempt } from '../runtime/attempt.ts'
+import { lastingName } from '../runtime/lasting-name.ts'
 import type { LinkTask } from '../runtime/link.ts'
 import type { ConnectOptions } from './client.ts'
 import { MqttClient, VersionRefusal } from './client.ts'
@@ -31,25 +32,19 @@ export class MqttBridge implements LinkTask {
   /** False once the vhost is deleted, and the local session with it. */
   private readonly hasVhost: () => boolean
   readonly name: string
-  private readonly clientId: string
+  /** The default is known once the bridge has tried to connect. */
+  private clientId: string | undefined
   private readonly definition: BridgeDefinition
   private readonly uris: UriRotation
   private isPrivate: boolean
   /** `collecting`: the local subscriptions were made while the remote broker was out of reach. */
   private phase: 'new' | 'collecting' | 'bridged' = 'new'
 
-  constructor(
-    cluster: string,
-    vhost: string,
-    name: string,
-    definition: BridgeDefinition,
-    hasVhost: () => boolean,
-  ) {
+  constructor(vhost: string, name: string, definition: BridgeDefinition, hasVhost: () => boolean) {
     this.hasVhost = hasVhost
     this.vhost = vhost
     this.name = name
-    this.clientId =
-      definition.clientId ?? [cluster, ...(vhost === '/' ? [] : [vhost]), name].join('.')
+    this.clientId = definition.clientId
     this.definition = definition
     this.reconnectDelayMs = definition.reconnectDelayMs
     this.uris = new UriRotation(definition.uris)
@@ -112,6 +107,8 @@ export class MqttBridge implements LinkTask {
   }
 
   private async connectRemote(attempt: Attempt, uri: LinkUri, clean: boolean): Promise<MqttClient> {
+    const vhost = this.vhost === '/' ? [] : [this.vhost]
+    this.clientId ??= [await lastingName(attempt.host), ...vhost, this.name].join('.')
     const { keepAliveSeconds, notificationTopic: topic, version } = this.definition
     const client = await openSocket(attempt, uri, (socket) => new MqttClient(socket, version))
     try {

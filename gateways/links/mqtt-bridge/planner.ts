@@ -10,7 +10,6 @@ import type { LinkPlanner } from '../runtime/links.ts'
 import { connectLocal, MqttBridge } from './bridge.ts'
 
 export function bridgePlanner(host: LinkHost): LinkPlanner {
-  const { settings } = host
   let isFirst = true
   return {
     *plans({ vhosts }) {
@@ -25,9 +24,7 @@ export function bridgePlanner(host: LinkHost): LinkPlanner {
             identity: { name },
             definition,
             createTask: () =>
-              new MqttBridge(settings.cluster_name, vhost, name, readBridge(definition), () =>
-                vhosts.has(vhost),
-              ),
+              new MqttBridge(vhost, name, readBridge(definition), () => vhosts.has(vhost)),
           }
         }
       }

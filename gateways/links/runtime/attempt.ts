@@ -12,7 +12,8 @@ export type Ending = 'failed' | 'finished' | 'stopped' | 'removed'
 export type Traffic = Pick<
   Forwarder,
   'forwarded' | 'rejected' | 'pending' | 'unconfirmed' | 'flow' | 'drain' | 'stop'
->
+> &
+  Partial<Pick<Forwarder, 'holdsWornMessage'>>
 
 type CleanUp = () => unknown
 
@@ -20,6 +21,17 @@ type CleanUp = () => unknown
 const closeTimeoutMs = 2000
 /** A warning can come with every message, but is logged only so often. */
 const warningIntervalMs = 60_000
+
+/** A failure after which the link waits for an operator, since trying again would do harm. */
+export class FinalError extends Error {
+  override readonly name = 'FinalError'
+
+  constructor(reason: string) {
+    super(
+      `${reason}. The link has stopped until it is restarted or changed, and its messages wait at the source`,
+    )
+  }
+}
 
 export class Attempt {
   readonly host: LinkHost
@@ -31,6 +43,7 @@ export class Attempt {
   ending: Ending | undefined
   /** Why it has failed. */
   reason = ''
+  isFinal = false
   /** Why the destination does not take messages, although the attempt goes on. */
   warning: { readonly text: string; readonly since: number } | undefined
   private warnedAt: number = Number.NEGATIVE_INFINITY
@@ -84,9 +97,15 @@ export class Attempt {
 
   /** Ends the attempt. The text or the error's message is shown to operators, so it has no password. */
   fail(error: unknown): void {
-    if (this.ending === undefined) this.reason = messageOf(error)
+    if (this.ending === undefined) this.explain(error)
     this.end('failed')
     for (const forwarder of this.forwarders) forwarder.stop()
+  }
+
+  /** Sets `reason` and `isFinal`. */
+  explain(error: unknown): void {
+    this.reason = messageOf(error)
+    this.isFinal = error instanceof FinalError
   }
 
   /** Sets `warning`, which the status shows. */

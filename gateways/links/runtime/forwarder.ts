@@ -39,6 +39,8 @@ const retryMsMin = 10
 const retryMsMax = 1000
 /** How far a link with a rate may catch up after a late timer. */
 const burstMs = 50
+/** Half of the usual `delivery-limit` of a quorum queue. */
+const wornDeliveries = 10
 
 export class Forwarder implements MessageSink, DestinationEvents {
   forwarded = 0
@@ -58,6 +60,10 @@ export class Forwarder implements MessageSink, DestinationEvents {
   private isPaused = false
   private sent = 0
   private settled = 0
+  /** The messages that have come and that the source was told of, and the number of the last one that was worn. */
+  private received = 0
+  private told = 0
+  private lastWorn = 0
   /** For each dropped message that is not settled yet, how many messages were sent before it. */
   private readonly drops: number[] = []
   /**
@@ -95,6 +101,11 @@ export class Forwarder implements MessageSink, DestinationEvents {
     return this.sent - this.settled
   }
 
+  /** Whether the source has delivered one of the unsettled messages many times, and counts that. */
+  holdsWornMessage(): boolean {
+    return this.lastWorn > this.told
+  }
+
   flow(): LinkStatus['flow'] {
     if (this.retryMs > 0 || this.destination.isBlocked()) return 'blocked'
     return this.backlog.length > 0 && this.timer === undefined ? 'flow' : 'running'
@@ -106,6 +117,9 @@ export class Forwarder implements MessageSink, DestinationEvents {
     this.owner.host.flushSoon()
     try {
       const { transforms } = this
+      this.received++
+      if (message.redelivered && message.deliveryCount() >= wornDeliveries)
+        this.lastWorn = this.received
       for (let i = 0; i < transforms.length; i++) {
         if (!(transforms[i] as Transform)(message)) return this.enqueue(null)
       }
@@ -259,6 +273,7 @@ export class Forwarder implements MessageSink, DestinationEvents {
   }
 
   private tellSource(count: number, settlement: Settlement): void {
+    this.told += count
     if (this.options.ackMode !== 'no-ack') this.source.settle(count, settlement)
   }
 

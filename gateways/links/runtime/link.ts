@@ -5,7 +5,7 @@ import type { LinkKind, LinkStatus } from '../../../shared/links/status.ts'
 import type { JsonObject } from '../../../shared/message/json-table.ts'
 import type { LinkHost } from '../../host/link-host.ts'
 import type { Traffic } from './attempt.ts'
-import { Attempt, messageOf } from './attempt.ts'
+import { Attempt, FinalError, messageOf } from './attempt.ts'
 import { StartGate } from './start-gate.ts'
 
 /** A link that is defined. Plans are made anew after each change of definitions, so they do no work. */
@@ -42,6 +42,11 @@ const backoffFactorMax = 8
 const backoffMsMax = 60_000
 /** A failure after this time of running counts as the first one again. */
 const healthyMs = 10_000
+/**
+ * A quorum queue counts each broken connection against the messages on their way, and drops them after 20. A link
+ * cannot ask for that limit, nor for a dead-letter exchange, so it stops after so many failures with worn messages.
+ */
+const wearingFailuresMax = 5
 
 /** For all links of the thread. */
 const gate = new StartGate()
@@ -57,6 +62,7 @@ export class Link {
   private since: number
   private reason: string | undefined
   private failures = 0
+  private wearingFailures = 0
   /** What earlier attempts have forwarded and rejected. */
   private forwarded = 0
   private rejected = 0
@@ -144,7 +150,7 @@ export class Link {
         task.onFinished?.()
         return
       }
-      if (this.state === 'failed') await this.delay(task.reconnectDelayMs)
+      if (this.state === 'failed') await this.delay(attempt.isFinal ? 0 : task.reconnectDelayMs)
     }
   }
 
@@ -160,11 +166,24 @@ export class Link {
     }
     gate.pass(open).then(onOpen, (error: unknown) => attempt.fail(error))
     await attempt.ended
-    if (attempt.ending === 'failed') this.onFailure(attempt.reason)
+    if (attempt.ending === 'failed') {
+      this.spareWornMessages(attempt)
+      this.onFailure(attempt.reason)
+    }
     await attempt.close()
     this.forwarded += this.sum((each) => each.forwarded)
     this.rejected += this.sum((each) => each.rejected)
     this.attempt = undefined
+  }
+
+  private spareWornMessages(attempt: Attempt): void {
+    if (!attempt.forwarders.some((each) => each.holdsWornMessage?.())) {
+      if (this.sum((each) => each.forwarded) > 0) this.wearingFailures = 0
+    } else if (++this.wearingFailures >= wearingFailuresMax && !attempt.isFinal) {
+      const risk =
+        'Its source has delivered messages so often that a delivery-limit may soon drop them'
+      attempt.explain(new FinalError(`${attempt.reason}. ${risk}`))
+    }
   }
 
   private onFailure(reason: string): void {

@@ -6,10 +6,18 @@ import type { ByteView } from '../../../shared/bytes/view.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
 import { Writer } from '../../../shared/bytes/writer.ts'
 import type { BasicProperties } from '../../../shared/message/properties.ts'
-import { decodeHeaders, decodeProperties } from '../../../shared/message/properties.ts'
+import {
+  decodeHeader,
+  decodeHeaders,
+  decodeProperties,
+  PropertyScan,
+} from '../../../shared/message/properties.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
+import { integerOf } from '../../../shared/message/value.ts'
 
 const nothing = viewOf(new Uint8Array(0))
+const scan = new PropertyScan()
+const deliveryCountKey = Buffer.from('x-delivery-count')
 
 /** A range of bytes in somebody else's memory. */
 export class Span {
@@ -84,6 +92,13 @@ export class LinkMessage {
 
   headers(): FieldTable {
     return decodeHeaders(this.props.view.bytes, this.props.at, this.props.size)
+  }
+
+  /** How many failed deliveries a quorum queue has counted. */
+  deliveryCount(): number {
+    const { at, size, view } = this.props
+    scan.scan(view.bytes, at, size)
+    return Number(integerOf(decodeHeader(scan, view.bytes, deliveryCountKey)) ?? 0)
   }
 
   size(): number {

@@ -1,24 +1,36 @@
 // Opens the ends of a shovel, each by its protocol.
 
 import { ReplyCode } from '../../../shared/errors.ts'
-import { shovelDefaultVhost } from '../../../shared/links/parameters.ts'
 import type {
   QueueEnd,
   ShovelDefinition,
   ShovelDestination,
   ShovelSource,
 } from '../../../shared/links/shovel.ts'
+import { shovelDefaultVhost } from '../../../shared/links/shovel.ts'
+import { circleText, hasSameEnds } from '../../../shared/links/shovel-safety.ts'
 import type { LinkUri } from '../../../shared/links/uri.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import { fieldOf, longField, textOf } from '../../../shared/message/value.ts'
 import { openAmqp10Destination } from '../ends/amqp10/destination.ts'
 import { openAmqp10Source } from '../ends/amqp10/source.ts'
 import type { BrokerClient, Declared } from '../ends/broker-client.ts'
-import { declareIfMissing, durableQueue, unlessRefused } from '../ends/broker-client.ts'
+import {
+  BrokerError,
+  declareIfMissing,
+  deleteQueue,
+  durableQueue,
+  temporaryQueue,
+  unlessRefused,
+} from '../ends/broker-client.ts'
 import { connectBroker } from '../ends/connect.ts'
+import type { RejectionGap } from '../ends/http/destination.ts'
 import { openWebhook } from '../ends/http/destination.ts'
 import type { Attempt } from '../runtime/attempt.ts'
+import { FinalError } from '../runtime/attempt.ts'
 import type { Destination, Source } from '../runtime/ends.ts'
+import { lastingName } from '../runtime/lasting-name.ts'
+import type { ExchangeSubscription } from './exchange-subscription.ts'
 import { sectionEdits } from './section-edits.ts'
 import { maySkip, withPlace, withStart } from './stream-place.ts'
 import type { StreamProgress } from './stream-progress.ts'
@@ -27,15 +39,31 @@ export interface OpenedSource {
   readonly source: Source
   /** How many messages wait there, if the protocol tells. */
   readonly messages: number
+  /** Undefined for AMQP 1.0. */
+  readonly client?: BrokerClient
+}
+
+/** What a shovel keeps from one attempt to the next, for its source. */
+export interface SourceMemory {
+  readonly vhost: string | undefined
+  readonly name: string
+  readonly progress: StreamProgress
+  readonly subscription: ExchangeSubscription
+}
+
+export interface DestinationContext {
+  /** Describes the shovel, for forward headers. */
+  readonly origin: FieldTable
+  readonly sourceClient: BrokerClient | undefined
+  readonly gapOf: RejectionGap
+  readonly onUnroutable: () => void
 }
 
 export async function openSource(
   attempt: Attempt,
   { ackMode, destination, prefetch, source: end }: ShovelDefinition,
   uri: LinkUri,
-  vhost: string | undefined,
-  name: string,
-  progress: StreamProgress,
+  { name, progress, subscription, vhost }: SourceMemory,
 ): Promise<OpenedSource> {
   const names = [name, vhost, uri.shown, uri.user, uri.query.get('hostname')]
   if (end.protocol === 'amqp10') {
@@ -48,14 +76,14 @@ export async function openSource(
   const client = await connectBroker(attempt, uri, shovelDefaultVhost)
   const { messages, queue } =
     end.queue === undefined
-      ? await subscribeToExchange(client, end)
+      ? await subscription.open(attempt, client, uri, end)
       : await prepareQueue(attempt, client, end, end.queue)
   const tag = end.consumerTag ?? `shovel-${name.slice(0, 80)}`
   // A webhook holds its messages while it retries, which can take longer than any consumer timeout.
   const patience: FieldTable =
     destination.protocol === 'http' && uri.host === '' ? [['x-consumer-timeout', longField(0)]] : []
   // Shovels of other brokers may have the same name, and read the same stream.
-  const identity = [uri.host === '' ? '' : attempt.host.settings.cluster_name, vhost, name]
+  const identity = [uri.host === '' ? '' : await lastingName(attempt.host), vhost, name]
   const { isWarren } = client
   const args = isWarren ? withPlace(end.consumerArguments, identity) : end.consumerArguments
   const open = (offset?: number, onRefused?: (text: string) => void): Promise<Source> => {
@@ -64,27 +92,32 @@ export async function openSource(
   }
   const isFollowed = end.queue !== undefined && maySkip(args, isWarren)
   const source = await (isFollowed ? progress.open(attempt, [...names, queue], open) : open())
-  return { source, messages }
+  return { source, messages, client }
 }
 
-/** `origin` describes the shovel, for forward headers. */
 export async function openDestination(
   attempt: Attempt,
   definition: ShovelDefinition,
   uri: LinkUri,
-  origin: FieldTable,
+  { gapOf, onUnroutable, origin, sourceClient }: DestinationContext,
 ): Promise<Destination> {
   const { ackMode, destination: end } = definition
   if (end.protocol === 'http')
-    return openWebhook(attempt, end, textOf(fieldOf(origin, 'shovel-name')) ?? '')
+    return openWebhook(attempt, end, textOf(fieldOf(origin, 'shovel-name')) ?? '', gapOf)
   if (end.protocol === 'amqp10') {
     const edit = sectionEdits(definition, end, origin, attempt.host)
     return openAmqp10Destination(attempt, uri, { address: end.address, ackMode, edit })
   }
   const client = await connectBroker(attempt, uri, shovelDefaultVhost)
+  if (sourceClient && hasSameEnds(definition) && (await isSameVhost(sourceClient, client)))
+    throw new FinalError(circleText)
   if (end.queue !== undefined) await prepareQueue(attempt, client, end, end.queue)
   else if (end.exchange) await checkExchange(client, end.exchange)
-  return client.openDestination({ ackMode, queue: end.queue })
+  return client.openDestination({
+    ackMode,
+    queue: end.queue,
+    ...(end.queue === undefined && { onUnroutable }),
+  })
 }
 
 /** What status and forward headers say of an end, by the keys of the definition. */
@@ -130,17 +163,18 @@ async function checkExchange(client: BrokerClient, exchange: string): Promise<vo
   await unlessRefused(ReplyCode.ACCESS_REFUSED, check)
 }
 
-/** The queue is exclusive, so it goes with the connection. */
-async function subscribeToExchange(
-  client: BrokerClient,
-  { exchange = '', routingKey = '' }: QueueEnd,
-): Promise<Declared> {
-  const declared = await client.declare({
-    ...durableQueue('', []),
-    durable: false,
-    exclusive: true,
-  })
-  const { queue } = declared
-  await client.declare({ op: 'queueBind', queue, exchange, routingKey, arguments: [] })
-  return declared
+/**
+ * Different URIs may lead to the same vhost, and different brokers may have the same name. But only within one vhost is
+ * the exclusive queue of one connection locked for the other.
+ */
+async function isSameVhost(one: BrokerClient, other: BrokerClient): Promise<boolean> {
+  if (one.site.vhost !== other.site.vhost || one.site.cluster !== other.site.cluster) return false
+  const probe = await unlessRefused(ReplyCode.ACCESS_REFUSED, one.declare(temporaryQueue()))
+  if (probe === undefined) return false
+  const isLocked = await other.declare({ ...durableQueue(probe.queue, []), passive: true }).then(
+    () => false,
+    (error: unknown) => error instanceof BrokerError && error.code === ReplyCode.RESOURCE_LOCKED,
+  )
+  await deleteQueue(one, probe.queue)
+  return isLocked
 }

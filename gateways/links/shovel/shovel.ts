@@ -2,14 +2,17 @@
 
 import { prefetchMax } from '../../../shared/links/keys.ts'
 import type { ShovelDefinition } from '../../../shared/links/shovel.ts'
+import { failuresGap } from '../../../shared/links/shovel-safety.ts'
 import type { JsonObject } from '../../../shared/message/json-table.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
 import type { LinkHost } from '../../host/link-host.ts'
 import { UriRotation } from '../ends/connect.ts'
+import type { RejectionGap } from '../ends/http/destination.ts'
 import type { Attempt } from '../runtime/attempt.ts'
 import type { LinkTask } from '../runtime/link.ts'
 import { textTable } from '../runtime/transforms.ts'
+import { ExchangeSubscription } from './exchange-subscription.ts'
 import { describeEnd, openDestination, openSource } from './shovel-ends.ts'
 import { shovelTransforms } from './shovel-transforms.ts'
 import { StoredPlace } from './stored-place.ts'
@@ -22,11 +25,15 @@ export class Shovel implements LinkTask {
   /** Undefined for a static shovel. */
   private readonly vhost: string | undefined
   private readonly name: string
+  private readonly vhosts: ReadonlyMap<string, VhostRecord>
   private readonly definition: ShovelDefinition
   private readonly sourceUris: UriRotation
   private readonly destinationUris: UriRotation
   private readonly place: StoredPlace
   private readonly progress: StreamProgress
+  private readonly subscription: ExchangeSubscription
+  private unroutable = 0
+  private unroutableAt: number | undefined
   /** How many messages are still to be moved. A reconnect does not begin the count anew. */
   private quota: { left: number } | undefined
 
@@ -35,11 +42,13 @@ export class Shovel implements LinkTask {
     vhost: VhostRecord | undefined,
     name: string,
     given: ShovelDefinition,
+    vhosts: ReadonlyMap<string, VhostRecord>,
   ) {
     const { deleteAfter, maxRate, prefetch } = given
     this.host = host
     this.vhost = vhost?.name
     this.name = name
+    this.vhosts = vhosts
     this.reconnectDelayMs = given.reconnectDelayMs
     this.sourceUris = new UriRotation(given.source.uris)
     this.destinationUris = new UriRotation(given.destination.uris)
@@ -57,16 +66,22 @@ export class Shovel implements LinkTask {
       : given
     this.place = new StoredPlace(host, vhost?.id, name, given.source)
     this.progress = new StreamProgress(this.place, this.definition.ackMode !== 'no-ack')
+    this.subscription = new ExchangeSubscription(host, vhost?.id, name, given.reconnectDelayMs)
   }
 
   async open(attempt: Attempt): Promise<void> {
-    const { definition } = this
+    const { definition, name, progress, subscription, vhost } = this
     const { ackMode, deleteAfter, maxRate } = definition
-    const { source, messages } = await this.sourceUris.open((uri) =>
-      openSource(attempt, definition, uri, this.vhost, this.name, this.progress),
+    const { client, source, messages } = await this.sourceUris.open((uri) =>
+      openSource(attempt, definition, uri, { name, progress, subscription, vhost }),
     )
     const destination = await this.destinationUris.open((uri) =>
-      openDestination(attempt, definition, uri, this.origin()),
+      openDestination(attempt, definition, uri, {
+        origin: this.origin(),
+        sourceClient: client,
+        gapOf: this.rejectionGap,
+        onUnroutable: () => this.onUnroutable(attempt),
+      }),
     )
     if (deleteAfter === 'queue-length') this.quota ??= { left: messages }
     const { quota } = this
@@ -89,6 +104,8 @@ export class Shovel implements LinkTask {
       dest_protocol: destination.protocol,
       ...Object.fromEntries(ends),
       remaining: this.quota?.left ?? 'unlimited',
+      unroutable: this.unroutable,
+      ...(this.unroutableAt !== undefined && { unroutable_at: this.unroutableAt }),
     }
   }
 
@@ -103,9 +120,25 @@ export class Shovel implements LinkTask {
     host.flushSoon()
   }
 
-  discard(): Promise<void> {
-    return this.place.remove()
+  async discard(attempt: Attempt): Promise<void> {
+    await this.place.remove()
+    await this.subscription.remove(attempt, this.sourceUris.current())
   }
+
+  /** An exchange without a subscriber is no failure, and holding its message would stop all others. */
+  private onUnroutable(attempt: Attempt): void {
+    this.unroutable++
+    this.unroutableAt = this.host.wall()
+    attempt.warn(
+      'the exchange at its destination has dropped messages that it could route to no queue',
+    )
+  }
+
+  private readonly rejectionGap: RejectionGap = (message) =>
+    failuresGap(this.definition, this.sourceUris.current(), this.vhosts, {
+      routingKey: message.routingKey(),
+      headers: message.headers(),
+    })
 
   private ends(): Readonly<Record<string, string | undefined>> {
     return {

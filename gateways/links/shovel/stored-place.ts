@@ -1,26 +1,34 @@
-// The offset at which a shovel goes on in a stream. It is a row of the key-value store, which a cluster replicates.
+// The offset at which a shovel goes on in a stream.
 
 import { offsetName } from '../../../shared/amqp10/stored-annotations.ts'
-import type { OpOf } from '../../../shared/bus/control.ts'
-import { pack, unpack } from '../../../shared/bus/control.ts'
-import type { Replies } from '../../../shared/bus/replies.ts'
 import type { ShovelSource } from '../../../shared/links/shovel.ts'
+import { tableToJson } from '../../../shared/message/json-table.ts'
 import { fieldOf } from '../../../shared/message/value.ts'
-import { registryShard } from '../../../shared/placement.ts'
 import type { LinkHost } from '../../host/link-host.ts'
+import type { StoredRow } from '../runtime/stored-row.ts'
+import { shovelRow } from '../runtime/stored-row.ts'
+
+/** The oldest message of a stream, by which it is told from a later stream of the same name. */
+export interface Head {
+  readonly offset: number
+  readonly digest: string
+}
 
 interface Row {
   readonly streams: readonly string[]
   readonly offset: number
+  /** With the arguments of the consumer that has seen it, since a filter changes which message that is. */
+  readonly head?: Head | undefined
+  readonly seenBy?: string
 }
 
 /** After a crash, the messages of about this time are forwarded again. */
 const writeIntervalMs = 1000
 
 export class StoredPlace {
-  private readonly host: LinkHost
-  private readonly table: string
-  private readonly key: Buffer
+  head: Head | undefined
+  private readonly row: StoredRow<Row>
+  private readonly seenBy: string
   private readonly streams: readonly string[]
   private isLoaded = false
   private offset: number | undefined
@@ -30,20 +38,22 @@ export class StoredPlace {
 
   /** `vhostId` is undefined for a static shovel. */
   constructor(host: LinkHost, vhostId: number | undefined, name: string, source: ShovelSource) {
-    this.host = host
-    this.table = vhostId === undefined ? 'shovel.static-place' : 'shovel.place'
-    this.key = Buffer.from(vhostId === undefined ? name : `${vhostId}\0${name}`)
+    this.row = shovelRow(host, 'place', vhostId, name)
+    this.seenBy = 'queue' in source ? JSON.stringify(tableToJson(source.consumerArguments)) : ''
     this.streams = streamsOf(source)
   }
 
   /** An offset that was stored for another source or another start does not count. */
   async read(): Promise<number | undefined> {
     if (this.isLoaded) return this.offset
-    const row = await this.readRow()
+    const row = await this.row.read()
     // An attempt that was stopped may have asked too.
     if (this.isLoaded) return this.offset
     this.isLoaded = true
-    if (row?.streams.some((stream) => this.streams.includes(stream))) this.set(row.offset)
+    if (row?.streams.some((stream) => this.streams.includes(stream))) {
+      if (row.seenBy === this.seenBy) this.head = row.head
+      this.set(row.offset)
+    }
     return this.offset
   }
 
@@ -55,17 +65,26 @@ export class StoredPlace {
     if (this.timer === undefined) this.writeAndWait()
   }
 
+  /** It is written with the next flush. */
+  setHead(head: Head): void {
+    this.head = head
+    this.isChanged = true
+  }
+
   /** Resolves when the last change is on disk. */
   flush(): Promise<unknown> {
-    const { isChanged, offset, streams } = this
+    const { head, isChanged, offset, seenBy, streams } = this
     this.isChanged = false
-    if (isChanged) this.writeRow(offset === undefined ? undefined : { streams, offset })
+    if (isChanged)
+      this.lastWrite = this.row.write(
+        offset === undefined ? undefined : { streams, offset, head, seenBy },
+      )
     return this.lastWrite
   }
 
   async remove(): Promise<void> {
     // A write would create the store on a node that has no other use for it.
-    if ((await this.readRow()) !== undefined) this.writeRow(undefined)
+    if ((await this.row.read()) !== undefined) this.lastWrite = this.row.write(undefined)
     await this.lastWrite
   }
 
@@ -76,27 +95,6 @@ export class StoredPlace {
       if (this.isChanged) this.writeAndWait()
     }
     this.timer = setTimeout(() => written.then(writeNext), writeIntervalMs).unref()
-  }
-
-  private async readRow(): Promise<Row | undefined> {
-    const op = { op: 'keyValueGet', table: this.table, keys: [this.key] } as const
-    const [value] = (await this.ask<'keyValueGet'>(op)).values
-    return value instanceof Uint8Array ? unpack<Row>(value) : undefined
-  }
-
-  private writeRow(row: Row | undefined): void {
-    const rows = [[this.key, row === undefined ? null : Buffer.from(pack(row))]] as const
-    this.lastWrite = this.ask<'keyValueWrite'>({ op: 'keyValueWrite', table: this.table, rows })
-  }
-
-  /** The store never refuses a request. If the disk is full, the answer comes late. */
-  private ask<K extends 'keyValueGet' | 'keyValueWrite'>(op: OpOf<K>): Promise<Replies[K]> {
-    return new Promise((resolve) => {
-      this.host.port.request<K>(registryShard, op, {
-        onReply: (reply) => resolve(reply as Replies[K]),
-      })
-      this.host.flushSoon()
-    })
   }
 }
 

@@ -1,11 +1,16 @@
 // Follows how far a shovel has come in a stream that does not store its place, so that it skips nothing after a
 // reconnect or a restart.
+//
+// An offset means nothing in a stream that was deleted and declared again, and no protocol names a stream's
+// incarnation. So before it goes on at an offset, the shovel looks at the oldest message. If that is the one which it
+// knows, or a later one, it connects again at its offset. Otherwise the stream is new, and it reads on from there.
 
+import { createHash } from 'node:crypto'
 import { integerOf } from '../../../shared/message/value.ts'
 import type { Attempt } from '../runtime/attempt.ts'
 import type { Source } from '../runtime/ends.ts'
 import type { LinkMessage } from '../runtime/message.ts'
-import type { StoredPlace } from './stored-place.ts'
+import type { Head, StoredPlace } from './stored-place.ts'
 import { isOffsetRefusal, offsetHeaderOf } from './stream-place.ts'
 
 /** Opens the source at `offset`, or where the definition says if that is undefined. */
@@ -16,6 +21,8 @@ export class StreamProgress {
   /** Without settlements, all that has come counts as forwarded. */
   private readonly isSettling: boolean
   private isQueue = false
+  /** The attempt before this one has found the stream to be the same. */
+  private isChecked = false
 
   constructor(place: StoredPlace, isSettling: boolean) {
     this.place = place
@@ -25,31 +32,44 @@ export class StreamProgress {
   /** Returns a source that notes what is settled. `names` are those that a refusal may quote. */
   async open(attempt: Attempt, names: readonly unknown[], open: Open): Promise<Source> {
     const offset = await this.place.read()
+    const looksFirst = offset !== undefined && !this.isChecked && this.isSettling
+    this.isChecked = false
     attempt.defer(() => this.place.flush())
     // Messages keep their offsets on the way from a stream to a queue, which refuses a consumer that names one.
-    const source = await open(offset, (text) => {
-      if (offset !== undefined && isOffsetRefusal(text, names)) this.onQueue()
+    const source = await open(looksFirst ? 0 : offset, (text) => {
+      if (offset === undefined || !isOffsetRefusal(text, names)) return
+      this.onQueue()
+      attempt.end('stopped')
     })
-    return this.follow(attempt, source, offset)
+    if (offset !== undefined && !looksFirst)
+      attempt.host.log.info(`${attempt.title} goes on at offset ${offset} of its source`)
+    return this.follow(attempt, source, looksFirst)
   }
 
-  private follow(attempt: Attempt, source: Source, start: number | undefined): Source {
+  private follow(attempt: Attempt, source: Source, looksFirst: boolean): Source {
     const { isSettling, place } = this
     const unsettled: number[] = []
+    let isAtHead = looksFirst
     const note = (message: LinkMessage): void => {
       const offset = Number(integerOf(offsetHeaderOf(message)))
       if (!Number.isSafeInteger(offset) || offset < 0) this.onQueue()
-      else if (!isSettling) place.set(offset + 1)
-      else if (unsettled.push(offset) === 1) place.set(offset)
+      else if (isAtHead && !this.isNewStream(attempt, { offset, digest: digestOf(message) })) {
+        this.isChecked = true
+        attempt.end('stopped')
+      } else if (!isSettling) place.set(offset + 1)
+      else {
+        if (unsettled.push(offset) === 1) place.set(offset)
+        // With its first place, the shovel has to get to know the stream.
+        if (place.head === undefined) attempt.end('stopped')
+      }
+      isAtHead = false
     }
     return {
       start: (sink) => {
-        if (start !== undefined)
-          attempt.host.log.info(`${attempt.title} goes on at offset ${start} of its source`)
         source.start({
           onMessage: (message) => {
             if (!this.isQueue && attempt.ending === undefined) note(message)
-            sink.onMessage(message)
+            if (attempt.ending === undefined || !isSettling) sink.onMessage(message)
           },
         })
       },
@@ -64,8 +84,26 @@ export class StreamProgress {
     }
   }
 
+  /** Remembers the head. Retention only ever makes it a later one. */
+  private isNewStream({ host, title }: Attempt, head: Head): boolean {
+    const { digest, offset } = this.place.head ?? head
+    this.place.setHead(head)
+    if (head.offset > offset || (head.offset === offset && head.digest === digest)) return false
+    host.log.warn(`${title}: its stream was made anew, so it begins at the first message`)
+    return true
+  }
+
   private onQueue(): void {
     this.isQueue = true
     this.place.set(undefined)
   }
+}
+
+/** Headers are left out, since brokers add their own. */
+function digestOf(message: LinkMessage): string {
+  const { messageId, timestamp } = message.properties()
+  return createHash('sha256')
+    .update(`${messageId} ${timestamp} `)
+    .update(message.body.bytes())
+    .digest('base64')
 }

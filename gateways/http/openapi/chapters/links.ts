@@ -43,6 +43,11 @@ export const links: Chapter = {
       reason: told(text, 'why it has terminated, or why the last request of a webhook has failed'),
       ...Object.fromEntries(ends),
       remaining: told(anything, 'messages until it deletes itself, or `unlimited`'),
+      unroutable: told(
+        integer,
+        'forwarded messages that the exchange at the destination has dropped',
+      ),
+      unroutable_at: told(integer, 'when it has dropped the last one, in milliseconds since 1970'),
       ...common,
     }),
     MqttBridge: fields({

@@ -13,6 +13,7 @@ import { Amqp091Source } from './source.ts'
 const methodKinds: Readonly<Record<Declaration['op'], MethodKind>> = {
   queueDeclare: 'queue.declare',
   queueBind: 'queue.bind',
+  queueUnbind: 'queue.unbind',
   queueDelete: 'queue.delete',
   exchangeDeclare: 'exchange.declare',
   exchangeBind: 'exchange.bind',
@@ -34,8 +35,8 @@ export async function connectAmqp091(
       const method = { ...declaration, kind: methodKinds[declaration.op], noWait: false } as Method
       const answer = await connection.request(declarationChannel, method)
       return answer.kind === 'queue.declare-ok'
-        ? { queue: answer.queue, messages: answer.messageCount }
-        : { queue: '', messages: 0 }
+        ? { queue: answer.queue, messages: answer.messageCount, consumers: answer.consumerCount }
+        : { queue: '', messages: 0, consumers: 0 }
     },
     openSource: async (options) => {
       const limits = { prefetchSize: 0, prefetchCount: options.prefetch, global: false }

@@ -28,13 +28,15 @@ const publishFixedSize = 7
 export class Amqp091Destination implements Destination, ChannelUser {
   private readonly connection: Amqp091Connection
   private readonly queue: string | undefined
+  private readonly onUnroutable: PublishOptions['onUnroutable']
   private confirms: ConfirmOrder | undefined
   /** The part of a body that is not written yet. A large one goes out as fast as the socket takes it. */
   private readonly rest: Span = new Span()
 
-  constructor(connection: Amqp091Connection, { queue }: PublishOptions) {
+  constructor(connection: Amqp091Connection, { onUnroutable, queue }: PublishOptions) {
     this.connection = connection
     this.queue = queue
+    this.onUnroutable = onUnroutable
     connection.user = this
   }
 
@@ -69,7 +71,8 @@ export class Amqp091Destination implements Destination, ChannelUser {
   }
 
   onQueueGone(): void {
-    this.connection.socket.fail(unroutableText(this.queue))
+    if (this.onUnroutable !== undefined) this.onUnroutable()
+    else this.connection.socket.fail(unroutableText(this.queue))
   }
 
   /** Writes basic.publish and the content header. */
@@ -90,7 +93,7 @@ export class Amqp091Destination implements Destination, ChannelUser {
     view.setInt32(at + 7, BASIC_PUBLISH)
     view.setUint16(at + 11, 0)
     const mandatoryAt = route.copyTo(view, at + 13)
-    view.setUint8(mandatoryAt, this.queue === undefined ? 0 : 1)
+    view.setUint8(mandatoryAt, this.queue === undefined && this.onUnroutable === undefined ? 0 : 1)
     view.setUint8(mandatoryAt + 1, FRAME_END)
     out.at = encodeContentHeader(
       out.bytes,

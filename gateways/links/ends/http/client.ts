@@ -18,6 +18,8 @@ export interface Failure {
   readonly reason: string
   /** What the header Retry-After asks for. */
   readonly retryAfterMs?: number
+  /** The receiver has said that it wants no more requests. */
+  readonly isGone?: boolean
 }
 
 export class WebhookClient {
@@ -30,7 +32,7 @@ export class WebhookClient {
     this.attempt = attempt
     this.end = end
     this.shovel = headerValue(shovel)
-    const lookup = guardedLookup(end.uris[0].host, attempt.host.settings['links.allowed_addresses'])
+    const lookup = guardedLookup(end.uris[0], attempt.host.settings['links.allowed_addresses'])
     const options = { keepAlive: true, lookup }
     this.agent = end.uris[0].isTls ? createTlsAgent(options, attempt.host.pace) : new Agent(options)
     attempt.defer(() => this.agent.destroy())
@@ -108,6 +110,7 @@ function failureOf({ headers, statusCode = 0 }: IncomingMessage, now: number): F
   const hint = headers.location === undefined ? '' : ', and redirects are not followed'
   return {
     reason: `it has answered ${statusCode} (${STATUS_CODES[statusCode] ?? 'unknown'})${hint}`,
+    isGone: statusCode === 410,
     retryAfterMs: (/^\d+$/.test(after) ? Number(after) * 1000 : Date.parse(after) - now) || 0,
   }
 }

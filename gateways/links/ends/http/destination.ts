@@ -5,6 +5,7 @@ import { setMaxListeners } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { WebhookEnd } from '../../../../shared/links/webhook.ts'
 import type { Attempt } from '../../runtime/attempt.ts'
+import { FinalError } from '../../runtime/attempt.ts'
 import { ConfirmOrder } from '../../runtime/confirm-order.ts'
 import type { Destination, DestinationEvents, Settlement } from '../../runtime/ends.ts'
 import type { LinkMessage } from '../../runtime/message.ts'
@@ -15,20 +16,25 @@ import { payloadOfBatch, payloadOfMessage } from './payload.ts'
 /** A batch is sent when it has this size, even if it is not full. */
 const batchBytesMax = 512 * 1024
 
+/** Why the source would lose a message if it were rejected now; undefined if it would be dead-lettered. */
+export type RejectionGap = (message: LinkMessage) => string | undefined
+
 export async function openWebhook(
   attempt: Attempt,
   end: WebhookEnd,
   shovel: string,
+  gapOf: RejectionGap,
 ): Promise<Destination> {
   const client = new WebhookClient(attempt, end, shovel)
   await client.loadCertificates()
-  return new WebhookDestination(attempt, end, client)
+  return new WebhookDestination(attempt, end, client, gapOf)
 }
 
 class WebhookDestination implements Destination {
   private readonly attempt: Attempt
   private readonly end: WebhookEnd
   private readonly client: WebhookClient
+  private readonly gapOf: RejectionGap
   private readonly closing: AbortController = new AbortController()
   private readonly order: ConfirmOrder
   private events: DestinationEvents | undefined
@@ -38,10 +44,11 @@ class WebhookDestination implements Destination {
   private requestCount = 0
   private readonly retried: Set<Payload> = new Set()
 
-  constructor(attempt: Attempt, end: WebhookEnd, client: WebhookClient) {
+  constructor(attempt: Attempt, end: WebhookEnd, client: WebhookClient, gapOf: RejectionGap) {
     this.attempt = attempt
     this.end = end
     this.client = client
+    this.gapOf = gapOf
     this.order = new ConfirmOrder((count, how) => this.events?.onSettled(count, how))
     setMaxListeners(end.concurrency, this.closing.signal)
     attempt.defer(() => {
@@ -82,9 +89,9 @@ class WebhookDestination implements Destination {
     this.requestCount++
     const payload =
       end.batchSize === undefined
-        ? payloadOfMessage(messages[0] as LinkMessage)
+        ? payloadOfMessage(messages[0] as LinkMessage, end.messageHeaders)
         : payloadOfBatch(messages)
-    const settlement = await this.postWithRetries(payload)
+    const settlement = await this.postWithRetries(payload, messages)
     this.requestCount--
     this.retried.delete(payload)
     if (settlement === 'accepted' && !this.isBlocked()) attempt.warning = undefined
@@ -92,15 +99,26 @@ class WebhookDestination implements Destination {
     this.events?.onReady()
   }
 
-  private async postWithRetries(payload: Payload): Promise<Settlement> {
+  private async postWithRetries(
+    payload: Payload,
+    messages: readonly LinkMessage[],
+  ): Promise<Settlement> {
     const { attemptsMax, retryDelayMs, retryDelayMsMax, uris } = this.end
     const { signal } = this.closing
     for (let number = 1; ; number++) {
       const failure = await this.client.post(payload, number)
       signal.throwIfAborted()
       if (failure === undefined) return 'accepted'
-      this.attempt.warn(`${uris[0].shown}: ${failure.reason}`)
-      if (number >= attemptsMax) return 'rejected'
+      const reason = `${uris[0].shown}: ${failure.reason}`
+      if (failure.isGone) throw new FinalError(`${reason}, so it wants no more requests`)
+      const isLast = number >= attemptsMax
+      const gap = isLast ? messages.values().map(this.gapOf).find(Boolean) : undefined
+      this.attempt.warn(
+        gap
+          ? `${reason}. It goes on beyond dest-max-attempts, or messages would be lost: ${gap}`
+          : reason,
+      )
+      if (isLast && gap === undefined) return 'rejected'
       this.retried.add(payload)
       const backoffMs = retryDelayMs * 2 ** (number - 1) * (1 + Math.random() / 5)
       await delay(

@@ -16,7 +16,11 @@ export interface Payload {
   readonly body: Uint8Array
 }
 
-export function payloadOfMessage(message: LinkMessage): Payload {
+/**
+ * Servers and proxies trust many names that begin with `X-`, and nobody knows them all. So a publisher's headers get
+ * a prefix that means nothing to them, except for those in `named`, which the author of the webhook has chosen.
+ */
+export function payloadOfMessage(message: LinkMessage, named: readonly string[]): Payload {
   const {
     contentEncoding,
     contentType,
@@ -26,7 +30,10 @@ export function payloadOfMessage(message: LinkMessage): Payload {
     type,
   } = message.properties()
   const table = tableToJson(headers)
-  const own = Object.entries(table).map(([name, value]) => [`x-${name.toLowerCase()}`, value])
+  const own = Object.entries(table).map(([given, value]) => {
+    const name = given.toLowerCase()
+    return [named.includes(name) ? `x-${name}` : `x-message-header-${name}`, value]
+  })
   // These come last, so that no header of the message can pose as one of them.
   const all = Object.entries({
     ...Object.fromEntries(own),

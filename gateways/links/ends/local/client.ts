@@ -54,5 +54,5 @@ async function declare(connection: LocalConnection, declaration: Declaration): P
       done,
     ),
   )
-  return { queue: '', messages: 0, ...answer }
+  return { queue: '', messages: 0, consumers: 0, ...answer }
 }

@@ -32,16 +32,16 @@ export class LocalDestination implements Destination {
   private readonly sizeMax: number
   private events: DestinationEvents | undefined
 
-  constructor(connection: LocalConnection, { ackMode, queue }: PublishOptions) {
+  constructor(connection: LocalConnection, { ackMode, onUnroutable, queue }: PublishOptions) {
     this.connection = connection
     this.isForQueue = queue !== undefined
     this.sizeMax = connection.attempt.host.settings.max_message_size
     this.flags =
       (ackMode === 'on-confirm' ? EntryFlag.confirm : 0) |
-      (this.isForQueue ? EntryFlag.mandatory : 0)
+      (this.isForQueue || onUnroutable ? EntryFlag.mandatory : 0)
     this.channel = connection.openChannel({
       onConfirm: (count, nack) => this.events?.onSettled(count, nack ? 'refused' : 'accepted'),
-      onReturn: () => connection.fail(unroutableText(queue)),
+      onReturn: onUnroutable ?? (() => connection.fail(unroutableText(queue))),
     })
   }
 
