@@ -53,6 +53,21 @@ export async function followMigrationGuide(rabbit: Broker, warren: Broker): Prom
   await publisher.assertQueue('failed orders')
   send(publisher, 'failed orders', ...numbered(20))
 
+  // The dead letters of `delay` find `due (1.x)` only by the key that they were published with.
+  const due = 'due (1.x)'
+  await oldApi.put('/policies/%2F/delay', {
+    pattern: '^delay$',
+    definition: { 'dead-letter-exchange': 'amq.topic' },
+  })
+  const device = 'mqtt-subscription-deviceqos1'
+  for (const queue of ['delay', due, device]) await publisher.assertQueue(queue)
+  await publisher.assertQueue('retry', { deadLetterExchange: 'amq.topic' })
+  await publisher.bindQueue('delay', 'amq.direct', 'remind.me')
+  await publisher.bindQueue(due, 'amq.topic', 'remind.*')
+  await publisher.bindQueue(device, 'amq.topic', 'device')
+  publisher.publish('amq.direct', 'remind.me', Buffer.from('reminder'))
+  send(publisher, device, 'waiting')
+
   const received: string[] = []
   let stopConsumer = async (): Promise<unknown> => undefined
   const flows = (): Promise<boolean> => {
@@ -80,7 +95,10 @@ export async function followMigrationGuide(rabbit: Broker, warren: Broker): Prom
   await moveConsumer(before)
 
   await run(1)
-  expect(await run(2)).toContain('failed orders')
+  await run(2)
+  const links = await run(2, 1)
+  for (const queue of ['failed orders', due]) expect(links).toContain(queue)
+  expect(links).not.toMatch(/delay|retry|mqtt/)
   expect((await newApi.get('/queues/%2F/orders')).body.effective_policy_definition).toEqual({
     'federation-upstream': 'migration',
     'max-length': 1e6,
@@ -102,10 +120,13 @@ export async function followMigrationGuide(rabbit: Broker, warren: Broker): Prom
 
   expect(await run(4)).toContain('Warren')
   await run(5)
-  await eventually('RabbitMQ is empty', async () => {
-    const { body } = await oldApi.get('/queues/%2F')
-    return body.every(({ messages }: { messages: number }) => messages === 0)
-  })
+  const left = async (): Promise<unknown> => (await run(5, 1)).match(/(?<="name":")[^"]+/g)?.sort()
+  await expect.poll(left, { timeout: 60_000 }).toEqual(['delay', device])
+  const old = await channelOn(before)
+  const reminder = await old.get('delay')
+  if (reminder) old.reject(reminder, false)
+  expect(await drain(old, device)).toEqual(['waiting'])
+  await expect.poll(left, { timeout: 60_000 }).toBeUndefined()
   await run(6)
   await flows()
   isPublishing = false
@@ -113,6 +134,7 @@ export async function followMigrationGuide(rabbit: Broker, warren: Broker): Prom
   await eventually('all have come', () => received.length >= published)
   expect(received.sort()).toEqual(numbered(published).sort())
   expect(await drain(publisher, 'failed orders')).toEqual(numbered(20))
+  expect(await drain(publisher, due)).toEqual(['reminder'])
   expect((await newApi.get('/parameters')).body).toEqual([])
   expect((await newApi.get('/queues/%2F/orders')).body.policy).toBe('limit')
 }
