@@ -153,7 +153,7 @@ export const securitySettings = {
   'links.allowed_addresses': {
     type: 'list',
     default: [],
-    doc: 'Addresses or ranges, as `10.0.0.0/8`, that shovels, federation, bridges and webhooks may connect to. Without it they reach all but the metadata services of clouds, and only administrators may define webhooks.',
+    doc: 'Addresses or ranges, as `10.0.0.0/8`, that shovels, federation, bridges and webhooks may connect to. Without it only administrators may define webhooks. To open the metadata services of clouds, or loopback for the links of policymakers, an entry has to name them itself.',
   },
   'links.max_per_vhost': {
     type: 'integer',
