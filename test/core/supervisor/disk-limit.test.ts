@@ -1,7 +1,7 @@
 import { statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, test, vi } from 'vitest'
-import { chooseDiskLimit, safeDiskLimit } from '../../../core/cluster-node/disk-limit.ts'
+import { chooseDiskLimit, safeDiskLimit } from '../../../core/supervisor/disk-limit.ts'
 import { loadConfig } from '../../../core/config/load.ts'
 import type { Log } from '../../../shared/log.ts'
 

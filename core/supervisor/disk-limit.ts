@@ -5,8 +5,8 @@ import { statfs } from 'node:fs/promises'
 import type { Log } from '../../shared/log.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import { isSet } from '../config/resolution.ts'
-import { diskLimitBytes } from '../supervisor/disk-watch.ts'
-import { availableBytes } from '../supervisor/memory-plan.ts'
+import { diskLimitBytes } from './disk-watch.ts'
+import { availableBytes } from './memory-plan.ts'
 
 /** The replication log and the messages that are under way grow by this much before an alarm stops the publishers. */
 const nodeBytes = 1e9
