@@ -186,10 +186,10 @@ export function redriveQueue(
     return { error: badRequest('this queue has no dead letters') }
   const error = jobRefusal(redrives, record, command)
   if (error !== undefined) return { error }
-  const { to = 'queue', rate, count, positions, keepDeaths, from, exchangeIdMax } = command
+  const { to = 'queue', rate, count, positions, keepDeaths, from, exchangeIds } = command
   const job = redrives.start(queue, record, {
     to,
-    exchangeIdMax,
+    exchangeIds: exchangeIds && new Set(exchangeIds),
     positions,
     rate,
     count: positions === undefined ? count : positions.length,

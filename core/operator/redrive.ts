@@ -27,8 +27,8 @@ export interface RedriveOptions {
    * they are deleted.
    */
   readonly to: 'queue' | 'exchange' | 'nowhere' | { readonly queue: string }
-  /** Messages for an exchange with a higher id are skipped; undefined for no limit. */
-  readonly exchangeIdMax?: number | undefined
+  /** Messages for other exchanges are skipped; undefined for no limit. */
+  readonly exchangeIds?: ReadonlySet<number> | undefined
   /** Positions of the messages to look at; undefined for all messages. */
   readonly positions?: readonly number[] | undefined
   /** Messages per second; undefined for no limit. */
@@ -321,7 +321,7 @@ export class Redrive implements TimerOwner {
    * if that place no longer exists or is closed to this job.
    */
   private targetOf(row: number): DeathTarget | 'nowhere' | undefined {
-    const { to, exchangeIdMax = Number.POSITIVE_INFINITY } = this.options
+    const { to, exchangeIds } = this.options
     if (to === 'nowhere') return to
     if (typeof to === 'object') return { exchange: '', routingKey: to.queue }
     const { messages, arena } = this.state
@@ -346,7 +346,8 @@ export class Redrive implements TimerOwner {
     if (exchange === undefined || routingKey === undefined) return undefined
     // A client may have written the header, with any exchange, or with a key that no message can have.
     const found = exchanges.get(exchange)
-    if (found === undefined || found.internal || found.id > exchangeIdMax) return undefined
+    if (found === undefined || found.internal || exchangeIds?.has(found.id) === false)
+      return undefined
     return fitsShortstr(routingKey) ? { exchange, routingKey } : undefined
   }
 }

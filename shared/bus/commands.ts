@@ -221,8 +221,8 @@ export type QueueCommand =
       readonly queue: string
       /** Straight to the queue that each died in (as without it), or to its exchange by its key. */
       readonly to?: 'queue' | 'exchange' | undefined
-      /** Exchanges with a higher id get nothing, since they are newer than the check of permissions. */
-      readonly exchangeIdMax?: number | undefined
+      /** Other exchanges get nothing, since they are newer than the check of permissions. */
+      readonly exchangeIds?: readonly number[] | undefined
       /** Messages a second; undefined: as many as there is room for. */
       readonly rate?: number | undefined
       /** Messages in all; undefined: those that are there now. */

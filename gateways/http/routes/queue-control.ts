@@ -92,13 +92,13 @@ function addMoveRoutes(server: FastifyInstance, api: Api): void {
     const { to = 'queue' } = json
     if (to !== 'queue' && to !== 'exchange') throw badRequest("to is 'queue' or 'exchange'")
     await api.checkAccess(request, 'queue', name.queue, 'read')
-    let exchangeIdMax = 0
+    const exchangeIds: number[] = []
     // Messages tell where they go, so the user has to be allowed to publish there whatever they tell.
     if (to === 'queue') await api.checkAccess(request, 'exchange', '', 'write')
     else {
       for (const exchange of api.openVhostOf(request).exchanges.values()) {
         await api.checkEveryKey(request, exchange, 'write')
-        exchangeIdMax = Math.max(exchangeIdMax, exchange.id)
+        exchangeIds.push(exchange.id)
       }
     }
     const keepDeaths = booleanOf(json['keep_deaths'], false)
@@ -108,7 +108,7 @@ function addMoveRoutes(server: FastifyInstance, api: Api): void {
         ...name,
         ...jobOptionsOf(json),
         to,
-        exchangeIdMax,
+        exchangeIds,
         positions: positionsOf(json['positions']),
         keepDeaths,
       }),
