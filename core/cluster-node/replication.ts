@@ -192,6 +192,7 @@ export class Replication {
     const { nats, onLead, onDeposed, onFatal } = this.parts
     const files = new StreamFileSync(
       feed.streams.map(({ name }) => streamFolder(nats.folder, name)),
+      (error) => onFatal(`the replication log cannot be synced to disk: ${String(error)}`),
     )
     this.member = new Member({
       number: this.number,

@@ -8,16 +8,24 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { SyncPath } from '../replica/file-tree.ts'
 import { syncIfThere } from '../replica/file-tree.ts'
+import { isOutOfDescriptors } from '../store/files/disk.ts'
 
 export class StreamFileSync {
   /** For each folder, the number of the newest file at the last sync. Earlier files no longer grow. */
   private readonly newest: Map<string, number>
   private readonly syncPath: SyncPath
+  private readonly onBroken: (error: unknown) => void
   private synced: readonly number[] = []
   private isSyncing = false
 
-  constructor(folders: readonly string[], syncPath: SyncPath = syncIfThere) {
+  /** `onBroken` is called if a sync fails. The system reports that only once, so no later sync counts. */
+  constructor(
+    folders: readonly string[],
+    onBroken: (error: unknown) => void,
+    syncPath: SyncPath = syncIfThere,
+  ) {
     this.newest = new Map(folders.map((folder) => [folder, 0]))
+    this.onBroken = onBroken
     this.syncPath = syncPath
   }
 
@@ -37,8 +45,9 @@ export class StreamFileSync {
         this.newest.set(folder, Math.max(0, ...numbers))
       }
       this.synced = seen
-    } catch {
-      // Nothing more is removed from the streams until a later sync succeeds.
+    } catch (error) {
+      // A file that was not opened has lost nothing, and is synced the next time.
+      if (!isOutOfDescriptors(error)) return this.onBroken(error)
     }
     this.isSyncing = false
   }

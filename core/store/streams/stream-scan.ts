@@ -23,7 +23,6 @@ import {
   indexPosition,
   indexRecordBytes,
   readU64,
-  segmentMagic,
 } from '../../../shared/stream/chunk.ts'
 import type { Disk } from '../files/disk.ts'
 import { isNoSpace } from '../files/disk.ts'
@@ -197,11 +196,11 @@ export function inspectSegment(disk: Disk, folder: string, base: number): Segmen
   return { next, size, wholeTo: scan.isZeroBehind() ? size : scan.position, damage }
 }
 
-/** Completes the index of the last segment. */
+/** Writes the index of a segment again from its last snapshot on, also where it reads as it should. */
 export function completeIndex(disk: Disk, folder: string, base: number): void {
   const scan = new SegmentScan(disk, folder, base, new StreamTracking(), true)
   scan.run('last snapshot')
-  scan.writeIndex()
+  scan.writeIndex(true)
 }
 
 /** Reads one segment. */
@@ -254,7 +253,8 @@ class SegmentScan {
     try {
       const size = this.disk.size(fd)
       this.size = size
-      if (this.load(fd, 0, fileHeaderBytes) && this.window.readUInt32BE(0) === segmentMagic) {
+      // Chunks are checked one by one, so damage to the header of the file costs none of them.
+      if (size >= fileHeaderBytes) {
         if (from === 'last snapshot' && size > windowBytes) this.skipToLastSnapshot(fd, size)
         while (this.position < size) {
           if (this.chunk(fd, size)) this.pass()
@@ -475,7 +475,7 @@ class SegmentScan {
     return this.windowSize >= size
   }
 
-  writeIndex(): void {
+  writeIndex(isDistrusted = false): void {
     const { chunks, skippedChunks } = this
     const records = this.index.subarray(0, (chunks - skippedChunks) * indexRecordBytes)
     const from = skippedChunks === 0 ? 0 : indexPosition(skippedChunks)
@@ -483,7 +483,7 @@ class SegmentScan {
     const fd = this.disk.open(indexPath(this.folder, this.base), true)
     try {
       const have = Buffer.alloc(bytes.length)
-      const got = this.disk.read(fd, have, 0, have.length, from)
+      const got = isDistrusted ? 0 : this.disk.read(fd, have, 0, have.length, from)
       let same = have.equals(bytes) ? got : 0
       while (same < got && have[same] === bytes[same]) same++
       if (same === bytes.length && this.disk.size(fd) === from + same) return

@@ -95,7 +95,7 @@ export class StreamWriter {
   private unsynced: boolean
   /** The files may hold something of a commit that has failed. */
   private hasLeftovers: boolean
-  /** The disk was too full for recovery to complete the index. */
+  /** The disk was too full for recovery to complete the index, or a failed sync may have lost a part of it. */
   private isIndexShort: boolean
   private isFolderSynced: boolean
   private lastSnapshot: { position: number; readonly size: number; readonly time: number }
@@ -144,6 +144,7 @@ export class StreamWriter {
   /** Opens or creates the files of the last segment. Appending does so too, if it is not done yet. */
   prepare(): void {
     if (this.hasLeftovers) this.removeLeftovers()
+    if (this.base < 0) this.isIndexShort = false
     if (this.isIndexShort) this.mendIndex()
     if (this.base < 0) this.openSegment(this.next)
     else if (this.fd < 0) this.openFiles()
@@ -190,13 +191,25 @@ export class StreamWriter {
    */
   static snapshotWhereDue(disk: Disk, writers: readonly StreamWriter[], now: number): void {
     const due = writers.filter((writer) => writer.isSnapshotDue(now))
-    const indexes = due.map(({ indexFd }) => indexFd)
-    syncAll(disk, indexes)
+    StreamWriter.syncIndexes(disk, due)
     for (const writer of due) {
       const { position } = writer
       const snapshot = writer.tracking.completeSnapshot()
       writer.writeTracking(ChunkType.trackingSnapshot, snapshot, now)
       writer.lastSnapshot = { position, size: snapshot.length, time: now }
+    }
+  }
+
+  /** The system reports a failed sync only once, so the records of earlier commits are then written again. */
+  private static syncIndexes(disk: Disk, writers: readonly StreamWriter[]): void {
+    try {
+      syncAll(
+        disk,
+        writers.map(({ indexFd }) => indexFd),
+      )
+    } catch (error) {
+      for (const writer of writers) writer.isIndexShort = true
+      throw error
     }
   }
 
@@ -291,7 +304,7 @@ export class StreamWriter {
   releaseFiles(): void {
     this.sync()
     // The system may forget a failed write of a file that nobody has open, and the next snapshot relies on the index.
-    if (this.indexFd >= 0) this.disk.sync(this.indexFd)
+    if (this.indexFd >= 0) StreamWriter.syncIndexes(this.disk, [this])
     this.close()
   }
 
@@ -404,7 +417,10 @@ export class StreamWriter {
   private roll(now: number): void {
     // Only the last segment may have zeros at its end.
     if (this.allocated > this.position) this.disk.truncate(this.fd, this.position)
-    if (!this.disk.keepsOrder) for (const fd of [this.fd, this.indexFd]) this.disk.sync(fd)
+    if (!this.disk.keepsOrder) {
+      this.disk.sync(this.fd)
+      StreamWriter.syncIndexes(this.disk, [this])
+    }
     this.close()
     this.openSegment(this.next)
     const snapshot = this.tracking.snapshot(this.first())
