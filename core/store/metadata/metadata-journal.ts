@@ -5,8 +5,10 @@
 //   generation (u32) | its crc32 (u32), then from byte 8 records:
 //   size of the rows (u32) | generation (u32) | crc32 of the rows, begun with the generation (u32) | rows
 //
-// When all rows are in LMDB, the next generation begins, and records of older ones do not count.
+// When all rows are in LMDB, the next generation begins, and records of older ones do not count. Generations are
+// random, so that nobody can put something into a row that would later pass for a record.
 
+import { randomInt } from 'node:crypto'
 import { dirname } from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { Disk } from '../files/disk.ts'
@@ -28,10 +30,10 @@ export class MetadataJournal {
     this.disk = disk
     this.fd = disk.open(path, true)
     const bytes = Buffer.alloc(fileBytes)
+    const size = disk.read(this.fd, bytes, 0, fileBytes, 0)
+    const { generation, rows, end } = readJournal(bytes.subarray(0, size))
     // A file that is shorter was never used: the broker ended while it was created.
-    if (disk.size(this.fd) < fileBytes) this.writeSynced(bytes, 0)
-    else disk.read(this.fd, bytes, 0, fileBytes, 0)
-    const { generation, rows, end } = readJournal(bytes)
+    if (size < fileBytes) this.writeSynced(bytes, 0)
     this.generation = generation
     this.found = rows
     this.end = end
@@ -57,7 +59,7 @@ export class MetadataJournal {
 
   /** Forgets all rows, since they are in LMDB. */
   clear(): void {
-    const next = (this.generation + 1) >>> 0 || 1
+    const next = (this.generation + randomInt(1, 2 ** 31)) >>> 0 || 1
     const header = Buffer.allocUnsafe(headerBytes)
     header.writeUInt32LE(next, 0)
     header.writeUInt32LE(crc32(header.subarray(0, 4)), 4)
@@ -88,20 +90,30 @@ export function readJournal(bytes: Buffer): {
 } {
   const rows: Uint8Array[] = []
   let end = headerBytes
-  const isNew = bytes.length < headerBytes || bytes.readBigUInt64LE(0) === 0n
-  const generation = isNew ? 0 : bytes.readUInt32LE(0)
-  if (!isNew && bytes.readUInt32LE(4) !== crc32(bytes.subarray(0, 4))) {
+  if (bytes.equals(Buffer.alloc(bytes.length))) return { generation: 0, rows, end }
+  if (bytes.length < fileBytes) throw new Error('it is cut short')
+  const generation = bytes.readUInt32LE(0)
+  if (bytes.readUInt32LE(4) !== crc32(bytes.subarray(0, 4)))
     throw new Error('its first bytes have a wrong checksum')
+  for (let next = rowsAt(bytes, end); next !== undefined; next = rowsAt(bytes, end)) {
+    rows.push(next)
+    end += recordHeadBytes + next.length
   }
-  while (generation > 0 && end + recordHeadBytes <= bytes.length) {
-    const from = end + recordHeadBytes
-    const to = from + bytes.readUInt32LE(end)
-    if (bytes.readUInt32LE(end + 4) !== generation || to > bytes.length) break
-    const record = bytes.subarray(from, to)
-    // The last record may be torn. Nobody was told that it is on disk.
-    if (bytes.readUInt32LE(end + 8) !== crc32(record, generation)) break
-    rows.push(record)
-    end = to
+  // The last record may be torn, and nobody was told that it is on disk. But each is synced before the next is written.
+  const mark = bytes.subarray(0, 4)
+  for (let at = bytes.indexOf(mark, end + 5); at >= 0; at = bytes.indexOf(mark, at + 1)) {
+    if (rowsAt(bytes, at - 4)?.length)
+      throw new Error(`the record at ${end} is damaged, and later ones follow it`)
   }
   return { generation, rows, end }
+}
+
+/** The rows of the record at `at`, if a whole one of the journal's generation is there. */
+function rowsAt(bytes: Buffer, at: number): Buffer | undefined {
+  const [generation, from] = [bytes.readUInt32LE(0), at + recordHeadBytes]
+  if (from > bytes.length || bytes.readUInt32LE(at + 4) !== generation) return undefined
+  const to = from + bytes.readUInt32LE(at)
+  const rows = bytes.subarray(from, to)
+  const isWhole = to <= bytes.length && bytes.readUInt32LE(at + 8) === crc32(rows, generation)
+  return isWhole ? rows : undefined
 }

@@ -45,6 +45,17 @@ describe('the journal of the metadata', () => {
     expect(textsIn(file)).toEqual(['one'])
   })
 
+  test.each([
+    ['its rows', 20, 21],
+    ['its size', 8, 10],
+    ['all of it', 8, 23],
+    ['the header and itself', 0, 23],
+  ])('refuses a record that others follow if %s is damaged', (_, from, to) => {
+    const file = written('one', 'two', 'three')
+    writeFileSync(file, readFileSync(file).fill(0, from, to))
+    expect(() => textsIn(file)).toThrow(/is damaged|wrong checksum/)
+  })
+
   test('forgets what was there before it was cleared, wherever new records end', () => {
     const file = written('one', 'two', 'six')
     const journal = new MetadataJournal(nodeDisk, file)
@@ -82,6 +93,8 @@ describe('the journal of the metadata', () => {
   test('begins anew if the broker was ended while it made the file, and refuses a damaged one', () => {
     const file = written('one')
     truncateSync(file, 100)
+    expect(() => textsIn(file)).toThrow('cut short')
+    writeFileSync(file, Buffer.alloc(100))
     expect(textsIn(file)).toEqual([])
     const bytes = readFileSync(file)
     bytes.writeUInt8(bytes.readUInt8(0) ^ 1, 0)
