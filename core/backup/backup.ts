@@ -109,7 +109,7 @@ async function openSource(dataDir: string, cluster: ClusterSource | undefined): 
     )
   if (lock.kind === 'locked') return { folders, brokers: [], release: lock.release }
   throw new Error(
-    `the file system of ${dataDir} has no sockets (${lock.reason}), so the broker cannot be reached: stop it and copy the directory`,
+    `the file system of ${dataDir} has no locks (${lock.reason}), so a running broker would not be noticed: stop it and copy the directory`,
   )
 }
 

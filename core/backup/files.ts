@@ -11,6 +11,7 @@ import {
   statSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { lockNames } from '../store/files/directory-lock.ts'
 import { nodeDisk } from '../store/files/disk.ts'
 import { requireRoom } from '../store/files/free-space.ts'
 
@@ -48,7 +49,9 @@ export class TargetFolder {
   constructor(root: string, advice: string) {
     this.root = root
     nodeDisk.makeFolder(root)
-    const found = readdirSync(root).filter((name) => name !== 'lost+found' && name !== 'lock')
+    const found = readdirSync(root).filter(
+      (name) => name !== 'lost+found' && !lockNames.includes(name),
+    )
     if (found.length > 0) throw new Error(`${root} is not empty: ${advice}`)
   }
 

@@ -7,19 +7,26 @@ import type { Config } from '../../shared/config/schema.ts'
 import { backUp } from '../backup/backup.ts'
 import type { Manifest } from '../backup/manifest.ts'
 import { restore, verifyBackup } from '../backup/restore.ts'
+import type { LoadedConfig } from '../config/load.ts'
 import { clusterFile } from '../store/files/layout.ts'
+import { chooseDiskLimit } from '../supervisor/disk-limit.ts'
 import { diskLimitBytes } from '../supervisor/disk-watch.ts'
 import { availableBytes } from '../supervisor/memory-plan.ts'
 import { sizeText } from './verbs/overview.ts'
 
-export function runBackup(dir: string, config: Config): Promise<void> {
+export function runBackup(dir: string, loaded: LoadedConfig): Promise<void> {
+  const { config } = loaded
   const [dataDir, to] = [resolve(config.data_dir), resolve(dir)]
   return report('no backup was made', async () => {
+    const absolute = await chooseDiskLimit(loaded, dataDir, config.shards)
     const manifest = await backUp(dataDir, to, {
       cluster: existsSync(clusterFile(dataDir))
         ? (await import('../cluster-node/commands.ts')).backupSource(dataDir)
         : undefined,
-      diskLimitBytes: diskLimitBytes(config, availableBytes(config)),
+      diskLimitBytes: diskLimitBytes(
+        { ...config, 'disk_free_limit.absolute': absolute },
+        availableBytes(config),
+      ),
       onSnapshot: ({ files }, pausedMs) => {
         const broker =
           pausedMs === undefined

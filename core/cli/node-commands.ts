@@ -92,7 +92,7 @@ function addBackupCommands(root: Command): void {
     )
     .action(async (dir: string, options: ConfigOptions) => {
       const loaded = await load(options)
-      if (loaded !== undefined) await (await import('./backup.ts')).runBackup(dir, loaded.config)
+      if (loaded !== undefined) await (await import('./backup.ts')).runBackup(dir, loaded)
     })
   withConfigOptions(root.command('restore'))
     .description('copy a backup into a data directory, which must be new or empty')

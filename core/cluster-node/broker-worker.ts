@@ -20,7 +20,7 @@ import { preloadFromRegistry } from '../replica/registry-preload.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
 import { openReplicatedDisk } from '../replica/replicated-storage.ts'
 import { StartSignal } from '../replica/start-signal.ts'
-import { lockDirectory } from '../store/files/directory-lock.ts'
+import { listenAsOwner } from '../store/files/directory-lock.ts'
 import { isNoSpace, nodeDisk, placeMark } from '../store/files/disk.ts'
 import { replicaFiles, rowsFile, shardFolder } from '../store/files/layout.ts'
 import type { DataDirectory } from '../store/files/node-directory.ts'
@@ -238,7 +238,6 @@ function directoryWith(facts: ClusterFacts): DataDirectory {
     existed: true,
     // The shards learn it from the signal.
     stoppedCleanly: false,
-    unlocked: undefined,
     markCleanStop: () => {
       placeMark(disk, join(path, cleanStop))
       report({ about: 'stopped' })
@@ -248,12 +247,12 @@ function directoryWith(facts: ClusterFacts): DataDirectory {
   }
 }
 
-/** The main thread has the lock of the data directory, so backups reach this one by that of its scratch folder. */
+/** The main thread has the socket of the data directory, so backups reach this one by that of its scratch folder. */
 async function serveBackups(onClient: (socket: Socket) => void): Promise<void> {
   // A full disk is no reason to end the node, which goes on by itself when there is room again.
   while (!makeScratchFolder()) await delay(noRoomMs)
-  const lock = await lockDirectory(replication.scratch)
-  if (lock.kind === 'locked') lock.serve(onClient)
+  const socket = await listenAsOwner(replication.scratch)
+  socket?.serve(onClient)
 }
 
 /** False if the disk has no room for it. */

@@ -16,12 +16,15 @@ import type { Config } from '../../shared/config/schema.ts'
 import type { MemberList } from '../cluster/member-list.ts'
 import { findNode, firstList, namesOf } from '../cluster/member-list.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
-import { lockDirectory } from '../store/files/directory-lock.ts'
 import type { Disk } from '../store/files/disk.ts'
 import { makeFolder, nodeDisk } from '../store/files/disk.ts'
 import { clusterFile, replicaFiles, replicaFolder, scratchFolder } from '../store/files/layout.ts'
 import type { NodeFacts } from '../store/files/node-directory.ts'
-import { busyText, DataDirectoryError, unusableDirectory } from '../store/files/node-directory.ts'
+import {
+  DataDirectoryError,
+  requireLock,
+  unusableDirectory,
+} from '../store/files/node-directory.ts'
 import type { ClusterPlan, Seeds } from './cluster-plan.ts'
 
 export interface ClusterDirectory {
@@ -50,9 +53,7 @@ export async function openClusterDirectory(dir: string): Promise<ClusterDirector
 
 async function openDirectory(path: string): Promise<ClusterDirectory> {
   makeFolder(path, 0o750)
-  const lock = await lockDirectory(path)
-  if (lock.kind === 'busy') throw new DataDirectoryError(busyText(path, lock.pid))
-  if (lock.kind === 'locked') process.once('exit', lock.release)
+  process.once('exit', (await requireLock(path)).release)
   if (existsSync(join(path, 'node.json'))) {
     throw new DataDirectoryError(
       `data directory ${path} is that of a single node, which cannot join a cluster: make a backup of it, and restore that into an empty data_dir with the settings of the cluster`,

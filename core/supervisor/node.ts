@@ -25,6 +25,7 @@ import type { MemoryNeighbours } from './alarms.ts'
 import { AuditLog } from './audit-log.ts'
 import { createConsoleLog } from './console-log.ts'
 import type { ConfiguredDefinitions } from './definitions-files.ts'
+import { chooseDiskLimit } from './disk-limit.ts'
 import { diskLimitBytes } from './disk-watch.ts'
 import { describeShardThreads } from './gateway-plan.ts'
 import { hardenProcess } from './hardening.ts'
@@ -90,7 +91,7 @@ export async function runNode(
   const directory = leader?.directory ?? (await openDirectory(loaded))
   if (directory === undefined) return undefined
   if (leader === undefined) reportDirectory(log, directory)
-  const config = { ...asked, data_dir: directory.path, shards: directory.facts.shards }
+  const config = await configFor(loaded, directory, leader)
   if (leader === undefined) log.info(describeShardThreads(config))
   const available = availableBytes(config)
   const watermarkBytes = highWatermarkBytes(config, available)
@@ -147,6 +148,17 @@ export async function runNode(
       supervisor.reload()
     })
   return { admin: (command) => supervisor.admin(command) }
+}
+
+/** The configuration with all that depends on the data directory. A cluster node has its disk limit already. */
+async function configFor(
+  loaded: LoadedConfig,
+  { path, facts: { shards } }: DataDirectory,
+  leader: LeaderHost | undefined,
+): Promise<Config> {
+  const config = { ...loaded.config, data_dir: path, shards }
+  if (leader !== undefined) return config
+  return { ...config, 'disk_free_limit.absolute': await chooseDiskLimit(loaded, path, shards) }
 }
 
 function threadUrls() {
@@ -246,16 +258,11 @@ async function openDirectory(loaded: LoadedConfig): Promise<DataDirectory | unde
 }
 
 export function reportDirectory(log: Log, directory: DataDirectory): void {
-  const { path, existed, stoppedCleanly, unlocked } = directory
+  const { path, existed, stoppedCleanly } = directory
   const opened = `opened data directory ${path}: the broker`
   if (!existed) log.info(`created data directory ${path}`)
   else if (stoppedCleanly) log.info(`${opened} was stopped in order`)
   else log.warn(`${opened} was not stopped in order, recovering`, { code: 'unclean_shutdown' })
-  if (unlocked !== undefined) {
-    log.warn(`cannot lock data directory ${path}, so never start a second broker on it`, {
-      reason: unlocked,
-    })
-  }
 }
 
 /** Testcontainers waits for the first three words, which RabbitMQ prints too. */

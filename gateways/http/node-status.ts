@@ -8,6 +8,7 @@ import type { ClusterMember } from '../../shared/cluster.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { descriptorBudget } from '../../shared/descriptor-budget.ts'
 import { residentBytes } from '../../shared/resident-bytes.ts'
+import { volumeOf } from '../../shared/volume.ts'
 import type { HttpHost } from '../host/http-app.ts'
 
 export interface NodeStatus {
@@ -34,7 +35,7 @@ export async function readNodeStatus(host: HttpHost): Promise<NodeStatus> {
     memoryUsed: residentBytes(readFileSync),
     memoryLimit,
     memoryAlarm: (alarms & Alarm.memory) !== 0,
-    diskFree: disk.bavail * disk.bsize,
+    diskFree: volumeOf(disk).freeBytes,
     diskLimit,
     diskAlarm: (alarms & Alarm.disk) !== 0,
     openFiles,

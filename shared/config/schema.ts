@@ -228,7 +228,7 @@ const ownSettings = {
     default: 50000000,
     min: 0,
     max: 9007199254740991,
-    doc: 'Publishers are blocked while less than this is free where `data_dir` is; 0 never blocks them. In a cluster, the default is [much larger](../cluster/DEPLOYMENT.md#disk-space).',
+    doc: 'Publishers are blocked while less than this is free where `data_dir` is; 0 never blocks them. Unless it is set, it is 1 GB and 250 MB for each shard, but at most a third of the volume. The 50 MB hold only if the size of the volume is unknown.',
   },
   'disk_free_limit.relative': {
     type: 'ratio',

@@ -26,7 +26,8 @@ async function statfs(path, options) {
   const found = await real.statfs(path, options)
   const mode = how()
   const free = mode === 'low' ? 1e6 : Number(mode)
-  return free > 0 ? { ...found, bavail: Math.floor(free / found.bsize) } : found
+  // As on the mounts of Docker Desktop, `bsize` is not the unit of the counts.
+  return free > 0 ? { ...found, bsize: 2 ** 20, bavail: Math.floor(free / found.frsize) } : found
 }
 
 function openSync(path, flags, mode) {

@@ -13,12 +13,14 @@ import {
   readdirSync,
   readSync,
   renameSync,
+  rmdirSync,
   rmSync,
   statfsSync,
   statSync,
   writeSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
+import { volumeOf } from '../../../shared/volume.ts'
 
 /** Node.js refuses a single read of 2 GiB. */
 const readBytesMax = 2 ** 30
@@ -124,10 +126,7 @@ export const nodeDisk: Disk = {
   makeFolder: (path) => makeFolder(path, 0o700),
   syncFolder,
   list: (path) => readdirSync(path),
-  freeBytes: (path) => {
-    const { bavail, bsize } = statfsSync(path)
-    return bavail * bsize
-  },
+  freeBytes: (path) => volumeOf(statfsSync(path)).freeBytes,
 }
 
 /**
@@ -146,7 +145,13 @@ export function makeFolder(path: string, mode: number): void {
       // finds it.
       if (!isThere(error)) throw error
     }
-    syncFolder(dirname(folder))
+    try {
+      syncFolder(dirname(folder))
+    } catch (error) {
+      // The next attempt would find the folder, and take it for durable.
+      rmdirSync(folder)
+      throw error
+    }
   }
   if (!statSync(path).isDirectory()) throw new Error(`${path} is a file, not a folder`)
 }

@@ -1,7 +1,7 @@
 // The folder that holds everything a node keeps on disk:
 //
 //   node.json    format of the folder, number of shards, version that made it
-//   lock         see directory-lock.ts
+//   lock*        see directory-lock.ts
 //   clean-stop   there only between an orderly stop and the next start
 //   metadata/    the registry's tables
 //   shard-<n>/   messages of shard n
@@ -23,7 +23,7 @@ import {
 } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { warrenVersion } from '../../../shared/version.ts'
-import type { ServeClients } from './directory-lock.ts'
+import type { HeldLock, ServeClients } from './directory-lock.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { isNoSpace, makeFolder, syncFolder } from './disk.ts'
 import { clusterFile, metadataFolder, replicaFolder } from './layout.ts'
@@ -58,8 +58,6 @@ export interface DataDirectory {
   readonly existed: boolean
   /** Whether the last process shut down in order. */
   readonly stoppedCleanly: boolean
-  /** Why the directory could not be locked against a second process; undefined if it is locked. */
-  readonly unlocked: string | undefined
   readonly serve?: ServeClients | undefined
   /** Notes an orderly shutdown, when everything is on disk. */
   markCleanStop(): void
@@ -79,9 +77,8 @@ export async function openDataDirectory(
   let release = (): void => {}
   try {
     makeFolder(path, 0o750)
-    const lock = await lockDirectory(path)
-    if (lock.kind === 'locked') release = lock.release
-    if (lock.kind === 'busy') throw new DataDirectoryError(busyText(path, lock.pid))
+    const lock = await requireLock(path)
+    release = lock.release
     const existing = readFacts(path)
     if (existing !== undefined && shardsFixed && existing.shards !== shards) {
       throw new DataDirectoryError(
@@ -97,8 +94,7 @@ export async function openDataDirectory(
       facts,
       existed: existing !== undefined,
       stoppedCleanly,
-      unlocked: lock.kind === 'unsupported' ? lock.reason : undefined,
-      serve: lock.kind === 'locked' ? lock.serve : undefined,
+      serve: lock.serve,
       markCleanStop: () => writeFile(path, cleanStop, `${new Date().toISOString()}\n`),
       release,
     }
@@ -157,9 +153,18 @@ function isShard(name: string): boolean {
   return /^shard-\d+$/.test(name)
 }
 
-export function busyText(path: string, pid: number | undefined): string {
-  const who = pid === undefined ? 'another process' : `process ${pid}`
-  return `data directory ${path} is in use by ${who}`
+/** Locks a data directory. Throws DataDirectoryError if that is not possible. */
+export async function requireLock(path: string): Promise<HeldLock> {
+  const lock = await lockDirectory(path)
+  if (lock.kind === 'locked') return lock
+  if (lock.kind === 'unsupported') {
+    throw new DataDirectoryError(
+      `data directory ${path} cannot be locked against a second broker (${lock.reason}): put it on a local disk, or mount it with locks`,
+    )
+  }
+  const who =
+    lock.pid === undefined ? 'another process, perhaps on another machine' : `process ${lock.pid}`
+  throw new DataDirectoryError(`data directory ${path} is in use by ${who}`)
 }
 
 export function newFacts(shards: number): NodeFacts {

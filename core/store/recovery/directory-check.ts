@@ -80,6 +80,9 @@ async function lock(path: string, findings: Findings): Promise<(() => void) | un
       findings.problem(`${path} is in use by process ${outcome.pid ?? '?'}: stop the broker first`)
       return undefined
     }
+    findings.note(
+      `the directory has no locks (${outcome.reason}), so a running broker would not be noticed`,
+    )
   } catch {
     findings.note('the directory cannot be written to, so a running broker would not be noticed')
   }

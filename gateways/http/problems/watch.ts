@@ -5,6 +5,7 @@ import { statfs } from 'node:fs/promises'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
 import { ExchangeColumn, QueueColumn } from '../../../shared/statistics/columns.ts'
 import type { QueueRecord } from '../../../shared/topology/records.ts'
+import { volumeOf } from '../../../shared/volume.ts'
 import type { Api } from '../api.ts'
 import type { Backlog } from './backlogs.ts'
 import { Backlogs } from './backlogs.ts'
@@ -101,7 +102,7 @@ export class Watch {
     for (const each of growing.flat()) each.look(now)
     this.rounds.look(now)
     void statfs(this.api.settings.data_dir).then(
-      ({ bavail, bsize }) => this.disk.add(bavail * bsize, now),
+      (stats) => this.disk.add(volumeOf(stats).freeBytes, now),
       () => undefined,
     )
   }

@@ -1,9 +1,11 @@
 import { statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, test, vi } from 'vitest'
-import { chooseDiskLimit, safeDiskLimit } from '../../../core/supervisor/disk-limit.ts'
 import { loadConfig } from '../../../core/config/load.ts'
+import { chooseDiskLimit, safeDiskLimit } from '../../../core/supervisor/disk-limit.ts'
 import type { Log } from '../../../shared/log.ts'
+
+const cluster = ['cluster.nodes=a,b,c', 'cluster.node=a', `cluster.secret=${'s3cr'.repeat(10)}`]
 
 async function choose(...set: readonly string[]) {
   const warn = vi.fn()
@@ -17,10 +19,15 @@ test('the safe limit grows with the shards, up to a third of the volume', () => 
   expect(safeDiskLimit(1e9, 1)).toBe(333e6)
 })
 
-test('it is the default in a cluster, and a lower setting holds with a warning', async () => {
-  const { blocks, bsize } = statfsSync(tmpdir())
-  expect(await choose()).toEqual({ limit: safeDiskLimit(blocks * bsize, 2), hasWarned: false })
-  expect(await choose('disk_free_limit.absolute=50MB')).toEqual({ limit: 50e6, hasWarned: true })
-  expect(await choose('disk_free_limit.absolute=2GB')).toEqual({ limit: 2e9, hasWarned: false })
-  expect((await choose('disk_free_limit.relative=1000')).hasWarned).toBe(false)
+test('it is the default, and a lower setting holds, in a cluster with a warning', async () => {
+  const { blocks, frsize } = statfsSync(tmpdir())
+  expect(await choose()).toEqual({ limit: safeDiskLimit(blocks * frsize, 2), hasWarned: false })
+  const low = 'disk_free_limit.absolute=50MB'
+  expect(await choose(low)).toEqual({ limit: 50e6, hasWarned: false })
+  expect(await choose(low, ...cluster)).toEqual({ limit: 50e6, hasWarned: true })
+  expect(await choose('disk_free_limit.absolute=2GB', ...cluster)).toEqual({
+    limit: 2e9,
+    hasWarned: false,
+  })
+  expect((await choose('disk_free_limit.relative=1000', ...cluster)).hasWarned).toBe(false)
 })
