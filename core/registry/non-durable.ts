@@ -3,7 +3,6 @@
 
 import { forAll } from '../../shared/countdown.ts'
 import { nodeUser } from '../../shared/topology/permissions.ts'
-import type { QueueRecord } from '../../shared/topology/records.ts'
 import type { Declarations } from './declarations.ts'
 
 type Deletion = (deleted: () => void) => void
@@ -11,7 +10,11 @@ type Deletion = (deleted: () => void) => void
 /** Calls `done` when they are gone. It is called before clients can declare any. */
 export function deleteNonDurable(declarations: Declarations, done: () => void): void {
   const { vhosts } = declarations.topology
-  const deletions = queueDeletions(declarations, ({ durable }) => !durable)
+  const deletions: Deletion[] = []
+  for (const { durable, id } of declarations.topology.queuesById.values()) {
+    const op = { op: 'queueGone', queueId: id } as const
+    if (!durable) deletions.push((deleted) => declarations.run(op, undefined, deleted))
+  }
   for (const vhost of vhosts.values()) {
     const actor = { user: nodeUser, vhost: vhost.name, owner: '' }
     for (const { durable, name } of vhost.exchanges.values()) {
@@ -21,26 +24,4 @@ export function deleteNonDurable(declarations: Declarations, done: () => void): 
     }
   }
   forAll(deletions, (deletion, deleted) => deletion(deleted), done)
-}
-
-/** For a takeover that no connection has survived. It deletes only the queues that end with their clients. */
-export function deleteQueuesOfClients(declarations: Declarations, done: () => void): void {
-  const deletions = queueDeletions(
-    declarations,
-    ({ autoDelete, declarer, owner }) =>
-      declarer !== undefined && (owner !== undefined || autoDelete),
-  )
-  forAll(deletions, (deletion, deleted) => deletion(deleted), done)
-}
-
-function queueDeletions(
-  declarations: Declarations,
-  isDeleted: (queue: QueueRecord) => boolean,
-): Deletion[] {
-  const queues = [...declarations.topology.queuesById.values()].filter(isDeleted)
-  return queues.map(
-    ({ id }) =>
-      (deleted) =>
-        declarations.run({ op: 'queueGone', queueId: id }, undefined, deleted),
-  )
 }

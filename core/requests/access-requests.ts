@@ -5,6 +5,7 @@ import type {
   ControlOp,
   RequestId,
   TopicPublish,
+  WrittenRow,
 } from '../../shared/bus/control.ts'
 import type { Answer } from '../../shared/bus/replies.ts'
 import type { Refusal } from '../../shared/errors.ts'
@@ -42,7 +43,13 @@ export function findUser({ topology }: ShardState, name: string): Answer<'findUs
     : { incarnation: user.incarnation, tags: user.tags, passwords: passwordsOf(user) }
 }
 
-export function isPermitted({ topology: { users } }: ShardState, publish: TopicPublish): boolean {
+export function permittedRows(state: ShardState, rows: readonly WrittenRow[]): WrittenRow[] {
+  return rows.flatMap(([key, value, ifPermitted]): WrittenRow[] =>
+    ifPermitted === undefined || isPermitted(state, ifPermitted) ? [[key, value]] : [],
+  )
+}
+
+function isPermitted({ topology: { users } }: ShardState, publish: TopicPublish): boolean {
   const { clientId, exchange, key, user, vhost } = publish
   const refusal =
     checkAccess(users, { user }, vhost, 'exchange', exchange, 'write') ??

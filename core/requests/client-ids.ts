@@ -2,7 +2,7 @@
 // it, the gateway of the first is told to close that connection. The id changes its owner when it
 // is closed.
 
-import type { ShardEvent } from '../../shared/bus/control.ts'
+import type { ConnectedClient, ShardEvent } from '../../shared/bus/control.ts'
 import { mapKey } from '../../shared/text-map.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
 import type { RecentClientIds } from './recent-client-ids.ts'
@@ -35,7 +35,7 @@ export class ClientIds {
 
   /** Gives a client id to a connection that has none. `answer` is called when it has the id, or is closed before. */
   take(connection: ShardConnection, clientId: string, answer: Answer): void {
-    const key = keyOf(connection, clientId)
+    const key = keyOf(connection.vhost.id, clientId)
     this.enqueue(connection, key, (isTaken) => {
       if (isTaken) this.recent.onGiven(key)
       answer(isTaken)
@@ -44,7 +44,7 @@ export class ClientIds {
 
   /** Gives the id back to a connection that had it on an earlier link, unless another has had it since. */
   takeBack(connection: ShardConnection, clientId: string): boolean {
-    const key = keyOf(connection, clientId)
+    const key = keyOf(connection.vhost.id, clientId)
     if (this.queues.has(key) || this.recent.wasGivenInAbsenceOf(connection.end.name, key))
       return false
     this.enqueue(connection, key, () => undefined)
@@ -68,9 +68,15 @@ export class ClientIds {
 
   /** Gives the id to the connection only if it is free. Returns whether it was. */
   takeIfFree(connection: ShardConnection, clientId: string): boolean {
-    if (this.queues.has(keyOf(connection, clientId))) return false
+    if (this.queues.has(keyOf(connection.vhost.id, clientId))) return false
     this.take(connection, clientId, () => undefined)
     return true
+  }
+
+  /** A connection of a lost gateway keeps its id until its exclusive queues are deleted, but is not open. */
+  isOpen({ clientId, connectionName, vhostId }: ConnectedClient): boolean {
+    const holder = this.queues.get(keyOf(vhostId, clientId))?.[0]?.connection
+    return holder !== undefined && !holder.end.lost && holder.owner.startsWith(`${connectionName} `)
   }
 
   /** Frees the client id of a closed connection, and gives it to the next one that waits. */
@@ -87,6 +93,6 @@ export class ClientIds {
   }
 }
 
-function keyOf({ vhost }: ShardConnection, clientId: string): string {
-  return mapKey(`${vhost.id} ${clientId}`)
+function keyOf(vhostId: number, clientId: string): string {
+  return mapKey(`${vhostId} ${clientId}`)
 }

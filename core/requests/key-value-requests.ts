@@ -1,6 +1,6 @@
 // Gives gateways access to the key-value store of the metadata thread.
 
-import type { KeyValueOp } from '../../shared/bus/control.ts'
+import type { KeyValueOp, OpOf } from '../../shared/bus/control.ts'
 import { pack } from '../../shared/bus/control.ts'
 import type { Answer } from '../../shared/bus/replies.ts'
 import { collectWrite } from '../store/metadata/key-value-changes.ts'
@@ -26,7 +26,7 @@ export class KeyValueRequests {
   }
 
   run(op: KeyValueOp, answer: (reply: Answer<KeyValueOp['op']>) => void): void {
-    if (op.op === 'keyValueWrite' && op.isRepeated !== true && op.ifHeads === undefined) {
+    if (op.op === 'keyValueWrite' && !readsRows(op)) {
       collectWrite(op, this.batch)
       this.writes.push({ position: this.store.writeKeyed(this.batch.take()), answer })
       this.turn()
@@ -46,4 +46,8 @@ export class KeyValueRequests {
     if (done > 0) this.writes.splice(0, done)
     return done > 0
   }
+}
+
+function readsRows({ ifHeads, isRepeated, quota }: OpOf<'keyValueWrite'>): boolean {
+  return isRepeated === true || ifHeads !== undefined || quota !== undefined
 }

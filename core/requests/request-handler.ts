@@ -30,7 +30,8 @@ import type { RegistrySettings } from '../topology/decision.ts'
 import { closed, noQueue, preconditionFailed } from '../topology/refusals.ts'
 import { Registry } from '../topology/registry.ts'
 import type { Actor, DeclareOp, RegistryOpName, RegistryOpOf } from '../topology/registry-op.ts'
-import { answerAccess, findUser, isPermitted } from './access-requests.ts'
+import { answerAccess, findUser, permittedRows } from './access-requests.ts'
+import { ClientIdRequests } from './client-id-requests.ts'
 import { ClientIds } from './client-ids.ts'
 import {
   closeChannel,
@@ -48,6 +49,7 @@ import { logIn } from './login-requests.ts'
 import type { LookUpName } from './look-ups.ts'
 import { lookUp } from './look-ups.ts'
 import { tellUnusualPlace } from './misdirected.ts'
+import { endsWithConsumers, OrphanedQueues } from './orphaned-queues.ts'
 import { consume, get, purge, removeConsumer, transferTo } from './queue-requests.ts'
 import { tellStats } from './queue-stats.ts'
 import { Recovery } from './recovery.ts'
@@ -64,6 +66,7 @@ type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
 
 type Inquiry = Op<
   | LookUpName
+  | 'checkAccess'
   | 'watchClients'
   | 'findUser'
   | 'permissionsAnswered'
@@ -98,10 +101,12 @@ export class RequestHandler {
   private readonly committing: Set<ShardChannel>
   private gets: PendingGet[]
   private readonly clientIds: ClientIds
+  private readonly clientIdRequests: ClientIdRequests
   private readonly keyValues: KeyValueRequests | undefined
   readonly vhostRows: VhostRows | undefined
   private readonly feed: TopologyFeed
   private readonly questions: GatewayQuestions
+  private readonly orphans: OrphanedQueues
   readonly takeover: Takeover
 
   constructor(parts: RequestParts, { registry, storage, metadata }: RequestHandlerOptions) {
@@ -118,10 +123,22 @@ export class RequestHandler {
     this.vhostRows = this.keyValues && new VhostRows(this.keyValues, state.topology)
     this.feed = new TopologyFeed(state)
     this.questions = new GatewayQuestions(state)
+    const { declarations, keyValues: store } = this
+    const ofCluster =
+      registry.isClustered && declarations && store ? { declarations, store } : undefined
+    this.orphans = new OrphanedQueues(state, this.peers, ofCluster)
     this.takeover = new Takeover(state, this.peers, (queues, done) =>
-      this.deleteAllUnused(queues, done, true),
+      forAll(
+        queues,
+        (queue, decided) => {
+          if (endsWithConsumers(queue)) this.orphans.deleteIfConsumed(queue, decided)
+          else this.deleteAllUnused([queue], decided, true)
+        },
+        done,
+      ),
     )
     this.clientIds = new ClientIds(state.event, this.takeover.recentClientIds)
+    this.clientIdRequests = new ClientIdRequests(state, this.clientIds, this.takeover)
   }
 
   /** Goes on with requests that wait for room or for the disk. True if anything was done. */
@@ -233,9 +250,8 @@ export class RequestHandler {
       case 'sync':
         return this.onSync(end, request, op)
       case 'takeClientId':
-        return this.onTakeClientId(end, request, op)
-      case 'checkAccess':
-        return answerAccess(this.state, end, request, op)
+      case 'findClients':
+        return this.clientIdRequests.run(end, request, op)
       case 'openSubscription':
       case 'bindSubscription':
       case 'unbindSubscription':
@@ -251,6 +267,7 @@ export class RequestHandler {
         return purge(this.state, end, request, op)
       case 'transfer':
         return transferTo(this.state, end, request, op)
+      case 'checkAccess':
       case 'watchClients':
       case 'findUser':
       case 'permissionsAnswered':
@@ -269,10 +286,9 @@ export class RequestHandler {
   }
 
   private onKeyValue(end: GatewayEnd, request: number, op: KeyValueOp): void {
-    const isRefused = 'ifPermitted' in op && !isPermitted(this.state, op.ifPermitted)
-    // A refused write still removes the receipts that it names.
+    // A write without rows still removes the receipts that it names.
     this.keyValues?.run(
-      isRefused ? { ...op, rows: [] } : op,
+      op.op === 'keyValueWrite' ? { ...op, rows: permittedRows(this.state, op.rows) } : op,
       this.answerTo<KeyValueOp['op']>(end, request),
     )
   }
@@ -280,6 +296,8 @@ export class RequestHandler {
   /** What tells about the node, and commands of operators. */
   private onInquiry(end: GatewayEnd, request: number, op: Inquiry): void {
     switch (op.op) {
+      case 'checkAccess':
+        return answerAccess(this.state, end, request, op)
       case 'watchClients':
         return this.state.clients.set(end, op.isWatching)
       case 'findUser':
@@ -302,6 +320,7 @@ export class RequestHandler {
   private onConsume(end: GatewayEnd, request: RequestId<'consume'>, op: Op<'consume'>): void {
     consume(this.parts, end, request, op)
     this.takeover.kept.onConsume(end, op)
+    if (op.resumable === true) this.orphans.onConsumer(end.consumers[op.consumer])
   }
 
   private onSync(end: GatewayEnd, request: RequestId<'sync'>, op: Op<'sync'>): void {
@@ -350,6 +369,7 @@ export class RequestHandler {
       case 'queueStats':
         return tellStats(this.state, this.takeover, op.queue, op.seal, answer)
       case 'queueUnused':
+        if (!('queue' in op)) return this.orphans.onRequest(op, () => answer({}))
         return this.takeover.whenChecked(op.queue, () => this.deleteUnused(op, () => answer({})))
       case 'replyOpen':
         return answer({ open: this.replies.isOpen(op.key) })
@@ -397,7 +417,10 @@ export class RequestHandler {
   applyChanges(changes: readonly TopologyChange[]): void {
     const { topology } = this.state
     for (const change of changes) {
-      for (const effect of topology.apply(change)) applyEffect(this.parts, effect)
+      for (const effect of topology.apply(change)) {
+        applyEffect(this.parts, effect)
+        if (effect.effect === 'queueDeleted') this.orphans.onDeleted(effect.queue)
+      }
       if (change.change === 'vhostDeleted') this.vhostRows?.sweep()
     }
     this.feed.tell(changes)
@@ -483,25 +506,6 @@ export class RequestHandler {
       this.peers.askAll(state.peers, { peer: 'fence' }, () => state.reply(end, request, {}))
     if (end.channels[op.channel]?.usesDeduplication) this.parts.deduplicated.afterPending(askPeers)
     else askPeers()
-  }
-
-  private onTakeClientId(
-    end: GatewayEnd,
-    request: RequestId<'takeClientId'>,
-    op: Op<'takeClientId'>,
-  ): void {
-    const connection = end.connections[op.connection]
-    const answer = (taken: boolean): void => this.state.reply(end, request, { taken })
-    const take = (): void => {
-      if (connection === undefined || end.connections[op.connection] !== connection)
-        this.state.refuse(end, request, closed('connection'))
-      else if (op.resumed === true) answer(this.clientIds.takeBack(connection, op.name))
-      else if (op.ifFree === true) answer(this.clientIds.takeIfFree(connection, op.name))
-      else this.clientIds.take(connection, op.name, answer)
-    }
-    // During a takeover, the id of a client that is still connected to another node looks free.
-    if (op.resumed === true) take()
-    else this.takeover.whenOver(take)
   }
 
   /**

@@ -15,6 +15,7 @@ import type { ShardRequests } from '../state/shard-requests.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { TimerOwner } from '../time/timer-wheel.ts'
 import { KeptDeliveries } from './kept-deliveries.ts'
+import { endsWithConsumers } from './orphaned-queues.ts'
 import { RecentClientIds } from './recent-client-ids.ts'
 
 export interface TakeoverPlan {
@@ -26,7 +27,7 @@ export interface TakeoverPlan {
   readonly shards?: readonly number[]
 }
 
-/** Deletes the queues, and then calls `done`. */
+/** Deletes the queues, except auto-delete ones that never had a consumer, and then calls `done`. */
 type DeleteQueues = (queues: readonly QueueRecord[], done: () => void) => void
 
 export class Takeover implements TimerOwner {
@@ -126,6 +127,15 @@ export class Takeover implements TimerOwner {
     else work()
   }
 
+  /** For a takeover that no connection has survived. Only the registry's shard does this. */
+  deleteQueuesOfClients(done: () => void): void {
+    const queues = [...this.state.topology.queuesById.values()]
+    this.deleteQueues(
+      queues.filter(({ autoDelete, owner }) => autoDelete || owner !== undefined),
+      done,
+    )
+  }
+
   onConsumersLeave(): void {
     this.isHandingOver = true
     this.state.areConsumersAway = true
@@ -189,20 +199,17 @@ export class Takeover implements TimerOwner {
     }
   }
 
-  /**
-   * Nobody knows whether an auto-delete queue had a consumer under the last leader. One that has none now is kept
-   * only for the connection that has declared it, which may be about to consume.
-   */
+  /** The exclusive queues of connections that are gone, and the auto-delete queues that have no consumer. */
   private abandonedQueues(): QueueRecord[] {
     const { ends, queues, shard, topology } = this.state
     const open = new Set(ends.flatMap((end) => end.connections.map((each) => each?.owner)))
     return [...topology.queuesById.values()].filter((queue) => {
-      const { declarer, owner, autoDelete, id } = queue
-      if (declarer === undefined || open.has(declarer)) return false
+      const { declarer, owner, id } = queue
+      if (endsWithConsumers(queue))
+        return queue.shard === shard && (queues.loaded.get(id)?.consumers.all.size ?? 0) === 0
       // The other shards hear of a connection only after the registry has let it keep its queues.
-      if (owner !== undefined) return shard === registryShard
-      const consumers = queues.loaded.get(id)?.consumers.all.size ?? 0
-      return queue.shard === shard && autoDelete && consumers === 0
+      if (shard !== registryShard || owner === undefined) return false
+      return declarer !== undefined && !open.has(declarer)
     })
   }
 }

@@ -22,7 +22,7 @@ import { TopologyDigests } from '../../shared/topology/topology-digests.ts'
 import type { Declarations } from '../registry/declarations.ts'
 import type { LoadedMetadata } from '../registry/metadata-port.ts'
 import { MetadataPort } from '../registry/metadata-port.ts'
-import { deleteNonDurable, deleteQueuesOfClients } from '../registry/non-durable.ts'
+import { deleteNonDurable } from '../registry/non-durable.ts'
 import { provision, registrySettings } from '../registry/provision.ts'
 import { shardFolder } from '../store/files/layout.ts'
 import type { PreloadSink, Survivors } from '../store/files/thread-storage.ts'
@@ -222,7 +222,7 @@ export class ShardRunner {
         if (gateways > 0) return ready()
         this.shard.requests.vhostRows?.sweep()
         if (isRestart) deleteNonDurable(declarations, ready)
-        else deleteQueuesOfClients(declarations, ready)
+        else this.shard.requests.takeover.deleteQueuesOfClients(ready)
       })
     const onRefused = (reason: string): void => {
       const msg = 'a part of default_vhosts or default_users is left out'

@@ -48,6 +48,7 @@ export type PeerOp =
    * (auto-delete). Reply: `{}`, when it is deleted.
    */
   | QueueUnused
+  | OrphanOp
   /** An operator's command on queues or exchanges of the asked shard. Reply: `{ reply }`. */
   | { readonly peer: 'command'; readonly command: OperatorCommand }
   /** Asks whether a direct reply-to queue has its consumer. Reply: `{ open }`. */
@@ -75,6 +76,14 @@ export interface QueueUnused {
    */
   readonly ifAbandoned?: boolean
 }
+
+/**
+ * To the registry of a cluster, with the id of an auto-delete queue: it has got its first consumer, or has none after a
+ * takeover. Reply: `{}`. A registry of an earlier version answers too, and does nothing since it finds no `queue`.
+ */
+export type OrphanOp =
+  | { readonly peer: 'queueUnused'; readonly consumed: number }
+  | { readonly peer: 'queueUnused'; readonly orphan: number }
 
 export type PeerReply = Partial<QueueStats> & {
   readonly open?: boolean

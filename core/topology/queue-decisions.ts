@@ -127,13 +127,14 @@ export function deleteOwnedQueues(context: RegistryContext, owner: string): Deci
  */
 export function deleteEndedQueue(
   context: RegistryContext,
-  { queueId, ifUnused }: RegistryOpOf<'queueGone'>,
+  { queueId, ifUnused, ifEmpty = false }: RegistryOpOf<'queueGone'>,
   stats: QueueStats | undefined,
 ): Decision {
   const queue = context.topology.queuesById.get(queueId)
   if (queue === undefined || (stats?.consumers ?? 0) > 0) return unchanged()
+  if (ifEmpty && (stats?.messages ?? 0) > 0) return unchanged()
   if (ifUnused === true && stats === undefined)
-    return { kind: 'needsQueueStats', queue, conditions: { ifEmpty: false, ifUnused } }
+    return { kind: 'needsQueueStats', queue, conditions: { ifEmpty, ifUnused } }
   return decided(queueDeletion([queue]))
 }
 

@@ -113,7 +113,12 @@ export type NodeOp =
   /** A connection was closed, so its exclusive queues have to be deleted. */
   | { readonly op: 'ownerGone'; readonly owner: string }
   /** A queue has expired, or its last consumer has left (auto-delete), so it has to be deleted. */
-  | { readonly op: 'queueGone'; readonly queueId: number; readonly ifUnused?: boolean }
+  | {
+      readonly op: 'queueGone'
+      readonly queueId: number
+      readonly ifUnused?: boolean
+      readonly ifEmpty?: boolean
+    }
 
 /** Commands that are carried out by the shard that owns the queue. */
 export type QueueCommandName =

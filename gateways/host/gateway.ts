@@ -9,6 +9,7 @@ import { NodeWord } from '../../shared/bus/link.ts'
 import type { LocalShard } from '../../shared/bus/local-shard.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../../shared/bus/mail.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import { forAll } from '../../shared/countdown.ts'
 import { collectForMemoryAlarm } from '../../shared/garbage.ts'
 import type { Log } from '../../shared/log.ts'
 import type { LogFiles } from '../../shared/stream/log-cursor.ts'
@@ -271,7 +272,10 @@ export class Gateway implements ConnectionOwner {
     this.unchecked = [...this.connections]
     this.checkDeadlines(this.unchecked, isLate)
     for (const each of this.background) if (each.deadline() <= now) each.onDeadline(now)
-    if (now >= this.stopAt) for (const connection of this.connections) connection.destroy()
+    if (now >= this.stopAt) {
+      for (const connection of this.connections) connection.destroy()
+      this.stop()
+    }
     this.loop.end()
     // No event tells that an alarm has ended, so it is checked at each tick.
     const alarms = Atomics.load(this.loop.port.nodeWords, NodeWord.alarms)
@@ -313,6 +317,15 @@ export class Gateway implements ConnectionOwner {
   }
 
   private checkStopped(): void {
+    if (this.connections.size > 0) return
+    forAll(
+      this.background,
+      (work, done) => work.finish(done),
+      () => this.stop(),
+    )
+  }
+
+  private stop(): void {
     if (this.connections.size > 0 || this.stopped.signal.aborted) return
     this.stopped.abort()
     // This comes after the turn in which the last connection was closed on the shards.

@@ -182,6 +182,8 @@ export interface BackgroundWork {
   /** When `onDeadline` is to be called, as for a session. */
   deadline(): number
   onDeadline(now: number): void
+  /** The gateway stops, and its connections are gone. It waits a few seconds for `done`. */
+  finish(done: () => void): void
 }
 
 /** A protocol that gateways can serve. `settings` is the whole configuration. */

@@ -7,7 +7,7 @@ import type { MqttSettings } from './mapping/settings.ts'
 import { readSettings } from './mapping/settings.ts'
 import { BanList } from './session/ban-list.ts'
 import { MqttConnection } from './session/connection.ts'
-import { Counters } from './session/counters.ts'
+import { ThreadCounters } from './session/counters.ts'
 import { KeyValueClient } from './session/key-value-client.ts'
 import { MessageView } from './session/message-view.ts'
 import { Qos0Deliveries } from './session/qos0-delivery.ts'
@@ -58,10 +58,10 @@ function createThread(
   clock: Clock,
 ): MqttThread {
   const store = new KeyValueClient(port)
-  const retained = new RetainedStore(store, clock)
+  const retained = new RetainedStore(store, clock, log, settings)
   const sharedQueues = new SharedQueues(store, clock)
   const retries = new Retries()
-  const counters = new Counters()
+  const counters = new ThreadCounters()
   const view = new MessageView(port, clock)
   const deliveries = new Qos0Deliveries(port, view, settings.exchange)
   return {
@@ -90,7 +90,7 @@ function createThread(
 }
 
 /** Work that has to be done even if no client is connected. */
-function backgroundOf({ retries, sessionEnds, sys }: MqttThread): BackgroundWork {
+function backgroundOf({ retries, sessionEnds, store, sys }: MqttThread): BackgroundWork {
   return {
     deadline: () => Math.min(retries.deadline(), sys.deadline(), sessionEnds.deadline()),
     onDeadline: (now) => {
@@ -98,5 +98,7 @@ function backgroundOf({ retries, sessionEnds, sys }: MqttThread): BackgroundWork
       if (sys.deadline() <= now) sys.onDeadline(now)
       if (sessionEnds.deadline() <= now) sessionEnds.onDeadline(now)
     },
+    // A will whose row stayed would be published again after the start.
+    finish: (done) => sessionEnds.wills.publisher.afterAll(() => store.afterWrites(done)),
   }
 }

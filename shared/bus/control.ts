@@ -32,6 +32,13 @@ export interface BlockedLogins {
   readonly haveSameUser: boolean
 }
 
+export interface ConnectedClient {
+  readonly vhostId: number
+  readonly clientId: string
+  /** What the `owner` of its connection begins with. */
+  readonly connectionName: string
+}
+
 /** Gateway -> shard. `connection` and `channel` are the gateway's slot numbers. */
 export type ControlOp =
   | {
@@ -256,6 +263,8 @@ export type ControlOp =
       /** In a cluster: the connection had the name under the last leader. */
       readonly resumed?: boolean
     }
+  /** [registry] Whether these connections are still open, and have these client ids. */
+  | { readonly op: 'findClients'; readonly clients: readonly ConnectedClient[] }
   /** [any shard] */
   | {
       readonly op: 'checkAccess'
@@ -344,13 +353,27 @@ export interface Receipt {
   readonly spent: readonly string[]
 }
 
+/** A row is left out unless its publish is permitted. The answer is the same. */
+export type WrittenRow = readonly [
+  key: Uint8Array,
+  value: Uint8Array | null,
+  ifPermitted?: TopicPublish | undefined,
+]
+
+/** What the rows of each vhost may add up to, in one of the `vhostTables`. */
+export interface RowQuota {
+  readonly rowsMax: number
+  /** Only the values count. */
+  readonly bytesMax: number
+}
+
 /** The keyed store: what gateways keep, in tables of rows ordered by the bytes of their keys. [registry] */
 export type KeyValueOp =
   /** Written as a whole or not at all. A value of null takes the row away. */
   | {
       readonly op: 'keyValueWrite'
       readonly table: string
-      readonly rows: readonly (readonly [key: Uint8Array, value: Uint8Array | null])[]
+      readonly rows: readonly WrittenRow[]
       /** For each row, the connection for which it is written, or 0 (core/failover/row-authors.ts). */
       readonly authors?: readonly number[]
       readonly receipt?: Receipt
@@ -358,8 +381,8 @@ export type KeyValueOp =
       readonly isRepeated?: boolean
       /** For a write that only deletes: a row stays unless its value begins with these bytes, given for each row. */
       readonly ifHeads?: readonly Uint8Array[]
-      /** Unless this is permitted, nothing is written. The answer is the same. */
-      readonly ifPermitted?: TopicPublish
+      /** A row that would exceed it is left out. All writes to such a table have to name it. */
+      readonly quota?: RowQuota
     }
   /** Takes a row away: of many who try, one gets what it was. */
   | {

@@ -72,6 +72,7 @@ export interface Replies {
   readonly get: never
   /** False: `ifFree` was asked for, and another connection has the name. */
   readonly takeClientId: { readonly taken: boolean }
+  readonly findClients: { readonly isOpen: readonly boolean[] }
   /** For each question why the user may not, or null where the user may. */
   readonly checkAccess: { readonly refused: readonly (Refusal | null)[] }
   readonly sync: Done
@@ -82,7 +83,12 @@ export interface Replies {
   /** The keys are left out if the version is that of the request. Version 0 has none. */
   readonly subscriptionKeys: { readonly version: number; readonly keys: readonly string[] }
   /** Comes when the rows are on disk. */
-  readonly keyValueWrite: Done
+  readonly keyValueWrite: {
+    /** The rows that the quota has left out, each with the size of its value. */
+    readonly refused?: readonly (readonly [key: Uint8Array, bytes: number])[]
+    /** The ids of the vhosts in this write that have used most of their quota. */
+    readonly nearlyFull?: readonly number[]
+  }
   /** Comes when it is on disk that the row is gone. Null: there was none, or somebody else has got it. */
   readonly keyValueTake: { readonly value: Uint8Array | null }
   /** For each key its value, or null. */

@@ -8,5 +8,7 @@ export const vhostTables: readonly string[] = [
   'mqtt.released',
   'mqtt.sent',
   'mqtt.retained',
+  'mqtt.will',
+  'queue.consumed',
   'shovel.place',
 ]

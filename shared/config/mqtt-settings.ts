@@ -81,6 +81,22 @@ export const mqttSettings = {
     default: 'rabbit_mqtt_retained_msg_store_dets',
     doc: 'Retained messages are kept on disk, unless this is `rabbit_mqtt_retained_msg_store_noop`: then there are none.',
   },
+  'mqtt.retained_message_store.max_messages': {
+    type: 'integer',
+    default: 100000,
+    min: 0,
+    max: 4294967295,
+    infinityIsMax: true,
+    doc: 'Retained messages per virtual host. At the limit, stored ones can still be replaced and deleted.',
+  },
+  'mqtt.retained_message_store.max_size_bytes': {
+    type: 'integer',
+    default: 1073741824,
+    min: 0,
+    max: 9007199254740991,
+    infinityIsMax: true,
+    doc: 'Bytes of the retained messages per virtual host, with their topics and properties.',
+  },
   'mqtt.topic_alias_maximum': {
     type: 'integer',
     default: 16,

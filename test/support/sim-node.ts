@@ -1,12 +1,12 @@
 // A node in one thread: shards and gateway ports with real rings between them, driven by hand. Nothing
 // moves unless it is told to, so a test decides who runs when.
 
+import { MemoryMetadata } from '../../core/embedded/storage/memory-metadata.ts'
 import type { TakeoverPlan } from '../../core/requests/takeover.ts'
 import { Shard } from '../../core/shard/shard.ts'
 import { createRateMemory } from '../../core/state/publish-rates.ts'
 import { noStorage } from '../../core/state/storage.ts'
 import type { MetadataStore } from '../../core/store/metadata/metadata-store.ts'
-import { NoMetadata } from '../../core/store/metadata/metadata-store.ts'
 import type { RegistryOp } from '../../core/topology/registry-op.ts'
 import type { ArenaMemory } from '../../shared/bus/arena.ts'
 import { Arena, createArena } from '../../shared/bus/arena.ts'
@@ -71,7 +71,7 @@ export class SimNode {
     this.ringWords = ringWords
     this.lastLink = 0
     this.rates = createRateMemory()
-    this.metadata = options.metadata ?? new NoMetadata()
+    this.metadata = options.metadata ?? new MemoryMetadata()
     this.gateways = []
     this.bellMemories = Array.from({ length: shards }, () => createDoorbell())
     this.bells = this.bellMemories.map((bell) => new Doorbell(bell))

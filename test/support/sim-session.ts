@@ -419,6 +419,7 @@ export interface ConsumeOptions {
   readonly exclusive: boolean
   readonly prefetch: number
   readonly credited?: boolean
+  readonly resumable?: boolean
   readonly arguments: OpOf<'consume'>['arguments']
 }
 

@@ -11,6 +11,7 @@ import { scanRows } from '../../store/metadata/key-value-scan.ts'
 import type { KeyValueReadName } from '../../store/metadata/metadata-store.ts'
 import { NoMetadata } from '../../store/metadata/metadata-store.ts'
 import { eachRow } from '../../store/metadata/row-batch.ts'
+import { VhostUsage } from '../../store/metadata/vhost-usage.ts'
 
 interface Row {
   readonly key: Buffer
@@ -22,6 +23,7 @@ export class MemoryMetadata extends NoMetadata implements SortedRows {
   override refuses = false
   /** In the order of their keys. */
   private readonly rows: Row[] = []
+  private readonly usage: VhostUsage = new VhostUsage()
 
   override writeKeyed(rows: Uint8Array<ArrayBuffer>): number {
     eachRow(rows, (key, value) => this.set(Buffer.from(key), value))
@@ -34,9 +36,11 @@ export class MemoryMetadata extends NoMetadata implements SortedRows {
     else if (op.op === 'keyValueGet') {
       answer({ values: op.keys.map((key) => this.get(tableKey(op.table, key))) })
     } else if (op.op === 'keyValueWrite') {
-      const { rows } = withoutChangedRows(op, (key) => this.get(tableKey(op.table, key)))
-      for (const [key, value] of rows) this.set(tableKey(op.table, key), value ?? undefined)
-      answer({})
+      const wanted = withoutChangedRows(op, (key) => this.get(tableKey(op.table, key)))
+      const { admitted, reply } = this.usage.admit(this, wanted)
+      for (const [key, value] of admitted.rows)
+        this.set(tableKey(op.table, key), value ?? undefined)
+      answer(reply)
     } else {
       const key = tableKey(op.table, op.key)
       const value = this.get(key)

@@ -7,15 +7,17 @@ import type { RowBatch } from './row-batch.ts'
 
 export const receiptTable = 'receipts'
 
+/** The receipt keeps `answer`. */
 export function collectWrite(
   { table, rows, receipt }: OpOf<'keyValueWrite'>,
   batch: RowBatch,
+  answer: Uint8Array = new Uint8Array(0),
 ): void {
   for (const [key, value] of rows) {
     if (value === null) batch.remove(tableKey(table, key))
     else batch.put(tableKey(table, key), value)
   }
-  collectReceipt(receipt, new Uint8Array(0), batch)
+  collectReceipt(receipt, answer, batch)
 }
 
 /** Leaves out the rows that `ifHeads` protects. `find` reads a row of the op's table. */

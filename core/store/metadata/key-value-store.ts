@@ -6,8 +6,8 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { assert } from '../../../shared/assert.ts'
 import type { KeyValueOp, Receipt } from '../../../shared/bus/control.ts'
-import { largeValueBytes } from '../../../shared/bus/control.ts'
-import type { Answer } from '../../../shared/bus/replies.ts'
+import { largeValueBytes, pack, unpack } from '../../../shared/bus/control.ts'
+import type { Answer, Replies } from '../../../shared/bus/replies.ts'
 import { nodeDisk } from '../files/disk.ts'
 import { keyValueFolder } from '../files/layout.ts'
 import type { RowLog, RowNews } from '../files/thread-storage.ts'
@@ -27,6 +27,7 @@ import {
 import type { Row } from './row-batch.ts'
 import { eachRow, RowBatch } from './row-batch.ts'
 import { hasRoomForCopy, isSparse, removeTableCopy, TableCopy, usedBytesOf } from './table-copy.ts'
+import { VhostUsage } from './vhost-usage.ts'
 
 type Op<K extends KeyValueOp['op']> = Extract<KeyValueOp, { readonly op: K }>
 
@@ -41,6 +42,7 @@ export class KeyValueStore {
   private uncommitted: Uint8Array[] | undefined
   private unreplicated: Uint8Array[] = []
   private hasPreloadFailed = false
+  private readonly usage: VhostUsage = new VhostUsage()
   /** It is random, so that it differs from that of an earlier leader of a cluster. */
   private largeVersion = Math.random()
   private copy: TableCopy | undefined
@@ -92,6 +94,9 @@ export class KeyValueStore {
       this.withCopy(() => this.copy?.write(batches))
       if (this.replicated !== undefined) this.unreplicated = this.unreplicated.concat(batches)
       return result
+    } catch (error) {
+      this.usage.forget()
+      throw error
     } finally {
       this.uncommitted = undefined
     }
@@ -127,8 +132,7 @@ export class KeyValueStore {
     if (op.op === 'keyValueGet') return { values: this.get(op), largeVersion }
     if (op.op === 'keyValueScan') return { ...this.scan(op), largeVersion }
     if (op.op === 'keyValueTake') return { value: this.take(op) }
-    this.writeOnce(op)
-    return {}
+    return this.writeOnce(op)
   }
 
   get({ table, keys, valueBytesMax }: Op<'keyValueGet'>): (Buffer | null | 'tooLarge')[] {
@@ -200,14 +204,15 @@ export class KeyValueStore {
     writeTable(this.table(), batches)
   }
 
-  private writeOnce(op: Op<'keyValueWrite'>): void {
-    if (this.findReceipt(op.receipt) !== null) return
+  private writeOnce(op: Op<'keyValueWrite'>): Replies['keyValueWrite'] {
+    const answered = this.findReceipt(op.receipt)
+    if (answered !== null) return answered.length === 0 ? {} : unpack(answered)
+    const wanted = withoutChangedRows(op, (key) => this.find(op.table, key))
+    const { admitted, reply } = this.usage.admit(this.opened(), wanted)
     const batch = new RowBatch()
-    collectWrite(
-      withoutChangedRows(op, (key) => this.find(op.table, key)),
-      batch,
-    )
+    collectWrite(admitted, batch, reply.refused && pack(reply))
     if (!batch.isEmpty()) this.write(batch.take())
+    return reply
   }
 
   private findReceipt(receipt: Receipt | undefined): Buffer | null {

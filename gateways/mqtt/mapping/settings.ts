@@ -20,6 +20,9 @@ export interface MqttSettings {
   readonly prefetch: number
   readonly receiveMaximum: number
   readonly retained: boolean
+  /** These two hold for each vhost. */
+  readonly retainedMessagesMax: number
+  readonly retainedBytesMax: number
   readonly topicAliasMaximum: number
   readonly durableQueueType: 'classic' | 'quorum'
   readonly certificateLogin: boolean
@@ -56,6 +59,8 @@ export function readSettings(values: Values): MqttSettings {
     prefetch: integer(values, 'mqtt.prefetch'),
     receiveMaximum: integer(values, 'mqtt.receive_maximum'),
     retained: text(values, 'mqtt.retained_message_store') !== 'rabbit_mqtt_retained_msg_store_noop',
+    retainedMessagesMax: integer(values, 'mqtt.retained_message_store.max_messages'),
+    retainedBytesMax: integer(values, 'mqtt.retained_message_store.max_size_bytes'),
     topicAliasMaximum: integer(values, 'mqtt.topic_alias_maximum'),
     durableQueueType: text(values, 'mqtt.durable_queue_type') === 'quorum' ? 'quorum' : 'classic',
     certificateLogin: flag(values, 'mqtt.ssl_cert_login'),

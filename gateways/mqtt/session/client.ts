@@ -30,7 +30,10 @@ export class Client {
   readonly bus: BusConnection
   readonly out: Outbox
   readonly settings: MqttSettings
-  readonly counters: Counters
+  /** From the CONNACK on, those of its vhost. */
+  counters: Counters
+  /** Its user has the tag `monitoring` or `administrator`, so `$SYS` tells it about all vhosts. */
+  isMonitor = false
   readonly owner: ClientOwner
   readonly subscriptions: SubscriptionSet
   version: Version

@@ -7,6 +7,7 @@
 
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
+import { forAll } from '../../../shared/countdown.ts'
 import type { Refusal } from '../../../shared/errors.ts'
 import { connectionRefusal, deliveryTimedOut } from '../../../shared/errors.ts'
 import { BusConnection, Wait } from '../../bus/bus-connection.ts'
@@ -23,13 +24,13 @@ import { Awaited } from './awaited-confirms.ts'
 import type { ClientOwner } from './client.ts'
 import { Client } from './client.ts'
 import { describeClient } from './client-facts.ts'
+import { ClientWill } from './client-will.ts'
 import { Inbound } from './inbound.ts'
 import type { LoginOwner } from './login.ts'
 import { Login, ownerOf } from './login.ts'
 import { Outbound } from './outbound.ts'
 import { ReceivedIds } from './received-ids.ts'
 import { RetainedFeed } from './retained-feed.ts'
-import type { Attempt } from './retries.ts'
 import { saveForLater } from './session-leave.ts'
 import type { ReleasedMessage, SentRetained, SessionRecord } from './session-record.ts'
 import { forEver } from './session-record.ts'
@@ -41,7 +42,8 @@ import { checkResume } from './subscription-access.ts'
 import type { MqttThread } from './thread.ts'
 import type { Will } from './will.ts'
 import { willOf } from './will.ts'
-import { checkWill, willAttempt } from './will-publish.ts'
+import { checkWill } from './will-publish.ts'
+import type { StoredWill } from './will-rows.ts'
 
 type Phase = 'connect' | 'login' | 'open' | 'refused' | 'ended'
 
@@ -71,7 +73,13 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   private inbound: Inbound | undefined
   private isResumed = false
   private record: SessionRecord | undefined
-  private will: Will | undefined
+  /** The will of the CONNECT, until it is known whether the client may publish it. */
+  private askedWill: Will | undefined
+  private will: ClientWill | undefined
+  /** The will of the last connection, whose delay is not over. */
+  private delayedWill: StoredWill | undefined
+  /** The bus has ended the connection, and may have dropped its will. */
+  private isForced = false
   private bridge: boolean
   private sawBytes: boolean
   /**
@@ -88,7 +96,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     const bus = new BusConnection(host, this)
     this.host = host
     this.thread = thread
-    this.client = new Client(host, bus, settings, counters, this)
+    this.client = new Client(host, bus, settings, counters.common, this)
     this.decoder = new PacketDecoder(settings.packetSizeUnauthenticated)
     this.phase = 'connect'
     this.connect = undefined
@@ -121,7 +129,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   onBytes(chunk: Buffer): void {
     this.heardAt = this.host.now()
     this.sawBytes = true
-    this.thread.counters.bytesReceived += chunk.length
+    this.client.counters.bytesReceived += chunk.length
     if (this.phase !== 'connect' && this.phase !== 'open') return
     this.decoder.push(chunk)
     this.read()
@@ -262,9 +270,12 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   /** For ConnectionEvents. */
   onForced({ reason, text }: Refusal): void {
     this.inbound?.giveUpConfirms()
+    this.isForced = true
     const code = reason === 'expired' ? Reason.maximumConnectTime : Reason.administrativeAction
     if (this.phase === 'open') this.disconnect(code, text)
     else if (this.phase === 'login') this.onLoginRefused(Reason.administrativeAction, text, false)
+    if (this.will !== undefined)
+      this.thread.sessionEnds.wills.publisher.stopWaiting(this.client.bus)
   }
 
   /** For ConnectionEvents. */
@@ -273,18 +284,15 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   }
 
   /** For LoginOwner. */
-  onOldWill(will: Will): void {
-    const publish = this.attemptOf(will)
-    this.thread.retries.untilDone(() => this.client.bus.closed || publish())
-  }
-
-  /** For LoginOwner. */
-  onAccepted(rows: SessionRows, resumed: SessionRecord | undefined): void {
+  onAccepted(rows: SessionRows, resumed: SessionRecord | undefined, delayed?: StoredWill): void {
+    const { askedWill, client, thread } = this
+    this.askedWill = undefined
+    this.delayedWill = delayed
     const goOn = (permitted: Will | undefined): void => {
-      this.will = permitted
+      this.will = permitted && new ClientWill(client, thread, permitted)
       this.openIfPermitted(rows, resumed)
     }
-    checkWill(this.client, this.will, goOn, () =>
+    checkWill(client, askedWill, goOn, () =>
       this.onLoginRefused(Reason.notAuthorized, 'may not publish its will', false),
     )
   }
@@ -394,7 +402,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     if (will === 'malformed') {
       return this.onLoginRefused(Reason.topicNameInvalid, 'a will topic that is none', false)
     }
-    this.will = will
+    this.askedWill = will
     new Login(this.thread, client, this, connect).start()
   }
 
@@ -458,13 +466,12 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
       received: resumed?.received === true,
       given: resumed?.given ?? [],
     }
-    if (resumed === undefined) {
-      if (!client.durable) return this.accept(parts, false)
-      return rows.save(this.record, () => {
-        if (this.wanted) this.accept(parts, false)
-      })
-    }
+    if (resumed === undefined) return this.storeNewSession(parts, this.record)
     this.isResumed = true
+    if (this.delayedWill !== undefined) sessionEnds.wills.cancel(client.bus, this.delayedWill)
+    this.delayedWill = undefined
+    // The CONNACK waits for reads of the store, which are answered behind this write.
+    this.will?.store(() => undefined)
     sessionEnds.cancel(ownerOf(client), resumed.willAt, 0)
     rows.save(this.record, () => sessionEnds.cancel(ownerOf(client), 0, resumed.endAt))
     subscribing.resume(subscriptions, resumed, () => {
@@ -475,6 +482,20 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
       }
       received.resume(() => this.loadInflight(parts), limitWait)
     })
+  }
+
+  private storeNewSession(parts: Parts, record: SessionRecord): void {
+    const { client, will } = this
+    const writes: ((stored: () => void) => void)[] = []
+    if (will !== undefined) writes.push((stored) => will.store(stored))
+    if (client.durable) writes.push((stored) => parts.rows.save(record, stored))
+    forAll(
+      writes,
+      (write, stored) => write(stored),
+      () => {
+        if (this.wanted) this.accept(parts, false)
+      },
+    )
   }
 
   private loadInflight(parts: Parts): void {
@@ -512,7 +533,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     this.heardAt = host.now()
     decoder.sizeMax = settings.packetSizeAuthenticated
     this.enter('open')
-    counters.onConnected()
+    client.counters = counters.onConnected(client.bus.vhostId)
     client.live = true
     client.send(
       connackFor(settings, connect.packet, {
@@ -630,7 +651,18 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     // The record says by now that the client is connected, so the session would never expire.
     if (parts !== undefined && (client.durable || this.isResumed))
       this.thread.sessionEnds.checkSoon(ownerOf(client))
-    this.thread.store.closeAfterWrites(client.bus)
+    this.will?.discard()
+    // The next owner of the client id would publish the will of the last connection once more.
+    this.thread.sessionEnds.wills.publisher.afterWill(client.bus, () => this.closeBus())
+  }
+
+  private closeBus(): void {
+    const { bus, session } = this.client
+    const { sessionEnds, store } = this.thread
+    store.closeAfterWrites(bus, () => {
+      if (this.isForced && this.will !== undefined)
+        sessionEnds.willSearch.check({ vhostId: bus.vhostId, session })
+    })
   }
 
   /**
@@ -642,37 +674,29 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     if (parts === undefined || record === undefined) return
     this.parts = undefined
     client.live = false
-    thread.counters.onDisconnected()
+    thread.counters.onDisconnected(client.counters)
     const isOver = !client.durable
     parts.subscribing.close()
     parts.outbound.close(isOver)
-    const will = publishesWill ? this.will : undefined
-    const isDelayed = will !== undefined && will.delaySeconds > 0 && !isOver
-    if (!isOver)
-      saveForLater(client, thread.sessionEnds, parts, record, isDelayed ? will : undefined)
-    const publish = will === undefined || isDelayed ? undefined : this.attemptOf(will)
-    thread.retries.untilDone(() => {
-      if (client.bus.closed) return true
-      let isWillDue = false
-      client.bus.guard(() => {
-        isWillDue = publish?.() === false
-      })
-      // Acknowledgements to the queues may have found no room either.
-      if (isWillDue || !client.bus.retry()) return false
-      const close = (): void => thread.store.closeAfterWrites(client.bus)
-      if (isOver) this.endSession(parts, record, close)
-      else {
-        // The gateway may stop during the wait.
-        thread.store.send()
-        parts.inbound.afterConfirms(thread.retries, close)
-      }
-      return true
-    })
+    if (!isOver) saveForLater(client, thread.sessionEnds, parts, record)
+    const leave = (): void => thread.retries.untilDone(() => this.leave(parts, record))
+    if (publishesWill && this.will !== undefined) return this.will.release(leave)
+    this.will?.discard()
+    leave()
   }
 
-  private attemptOf(will: Will): Attempt {
-    const { client, host, thread } = this
-    return willAttempt(client, client.bus, host, thread.retained, will)
+  /** False means that acknowledgements to the queues have found no room yet. */
+  private leave(parts: Parts, record: SessionRecord): boolean {
+    const { client, thread } = this
+    if (client.bus.closed) return true
+    if (!client.bus.retry()) return false
+    const close = (): void => this.closeBus()
+    if (client.durable) {
+      // The gateway may stop during the wait.
+      thread.store.send()
+      parts.inbound.afterConfirms(thread.retries, close)
+    } else this.endSession(parts, record, close)
+    return true
   }
 
   /**

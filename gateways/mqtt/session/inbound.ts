@@ -300,8 +300,10 @@ export class Inbound {
     const isRefused = this.retained.refuses(publish)
     if (sequence >= 0) this.awaited.mark(sequence, isRefused ? Awaited.rejected : Awaited.storing)
     if (isRefused) return
-    this.retained.keep(client.bus, this.publishing.head.text(), publish, () => {
+    this.retained.keep(client.bus, this.publishing.head.text(), publish, (isOverLimit) => {
       if (sequence < 0) return
+      // A client of MQTT 3 that got no answer would send the message for ever, and its subscribers would get each copy.
+      if (isOverLimit && client.isV5) this.awaited.mark(sequence, Awaited.rejected)
       this.awaited.unmark(sequence, Awaited.storing)
       client.bus.guard(() => this.flush())
     })

@@ -4,7 +4,7 @@
 
 import { Buffer } from 'node:buffer'
 import { assert } from '../../../shared/assert.ts'
-import type { OpOf, TopicPublish } from '../../../shared/bus/control.ts'
+import type { OpOf, WrittenRow as Row, RowQuota } from '../../../shared/bus/control.ts'
 import { largeValueBytes } from '../../../shared/bus/control.ts'
 import type { GatewayPort } from '../../../shared/bus/gateway-port.ts'
 import { NodeWord } from '../../../shared/bus/link.ts'
@@ -27,7 +27,7 @@ interface Question {
   readonly done: (value: Uint8Array | undefined) => void
 }
 
-type Row = readonly [key: Uint8Array, value: Uint8Array | null]
+type OnWritten = (reply: Replies['keyValueWrite']) => void
 export type StoredRow = readonly [key: Uint8Array, value: Uint8Array]
 
 export type RowStore = Pick<KeyValueClient, 'get' | 'write' | 'scanPages'>
@@ -35,7 +35,8 @@ export type RowStore = Pick<KeyValueClient, 'get' | 'write' | 'scanPages'>
 export class KeyValueClient {
   private readonly port: GatewayPort
   private gathered: Map<string, { readonly rows: Row[]; readonly authors: number[] }>
-  private waiting: (() => void)[]
+  private waiting: { readonly table: string; readonly done: OnWritten }[]
+  private readonly quotas: Map<string, { readonly quota: RowQuota }> = new Map()
   /** Questions that came while another one about the same table was under way. */
   private readonly waitingQuestions: Map<string, Question[]>
   private underWay: number
@@ -72,10 +73,9 @@ export class KeyValueClient {
     this.waitingWriters.push(write)
   }
 
-  private onWritten(bytes: number, callbacks: readonly (() => void)[]): void {
-    this.bytes -= bytes
-    for (const done of callbacks) done()
-    while (this.waitingWriters.length > 0 && !this.isBusy()) this.waitingWriters.shift()?.()
+  /** All later writes to the table keep within it. */
+  setQuota(table: string, quota: RowQuota): void {
+    this.quotas.set(table, { quota })
   }
 
   /**
@@ -89,37 +89,28 @@ export class KeyValueClient {
     done: () => void,
     author = 0,
   ): void {
+    this.writeRow(table, [key, value], () => done(), author)
+  }
+
+  /** As `write`. `done` gets the answer to all rows of the table that were sent with this one. */
+  writeRow(table: string, row: Row, done: OnWritten, author: number): void {
+    const [key, value] = row
     const batch = this.gathered.get(table) ?? { rows: [], authors: [] }
     if (batch.rows.length === 0) this.gathered.set(table, batch)
-    batch.rows.push([key, value])
+    batch.rows.push(row)
     batch.authors.push(author)
     const size = key.length + (value?.length ?? 0)
     this.bytes += size
     this.gatheredBytes += size
-    this.waiting.push(done)
+    this.waiting.push({ table, done })
     if (this.underWay === 0) this.send()
-  }
-
-  /** As `write`, but the registry checks a permission first. So the row is not gathered with others. */
-  writeIf(
-    ifPermitted: TopicPublish,
-    table: string,
-    row: Row,
-    done: () => void,
-    author: number,
-  ): void {
-    this.send()
-    const size = row[0].length + (row[1]?.length ?? 0)
-    this.bytes += size
-    const onReply = (): void => this.onWritten(size, [done])
-    const op = { op: 'keyValueWrite', table, rows: [row], authors: [author], ifPermitted } as const
-    this.port.request(registryShard, op, { onReply })
   }
 
   /** Deletes rows, except those that have been written again, so that their value no longer begins with `head`. */
   deleteUnchanged(table: string, found: readonly { key: Uint8Array; head: Uint8Array }[]): void {
     const rows = found.map(({ key }): Row => [key, null])
-    const op = { op: 'keyValueWrite', table, rows, ifHeads: found.map(({ head }) => head) } as const
+    const ifHeads = found.map(({ head }) => head)
+    const op = { op: 'keyValueWrite', table, rows, ifHeads, ...this.quotas.get(table) } as const
     this.port.request(registryShard, op, { onReply: () => undefined })
   }
 
@@ -216,6 +207,12 @@ export class KeyValueClient {
     bus.close(done)
   }
 
+  /** Calls `done` when all rows so far are on disk. */
+  afterWrites(done: () => void): void {
+    if (this.bytes === 0) done()
+    else this.read<'keyValueGet'>({ op: 'keyValueGet', table: '', keys: [] }, () => done())
+  }
+
   /** Sends the gathered rows without waiting for earlier ones. */
   send(): void {
     if (this.waiting.length === 0) return
@@ -223,17 +220,21 @@ export class KeyValueClient {
     this.gatheredBytes = 0
     this.gathered = new Map()
     this.waiting = []
-    let open = gathered.size
-    const onReply = (): void => {
-      open--
-      this.underWay--
-      if (open > 0) return
-      this.onWritten(gatheredBytes, waiting)
+    const replies = new Map<string, Replies['keyValueWrite']>()
+    const onWritten = (): void => {
+      this.bytes -= gatheredBytes
+      for (const { done, table } of waiting) done(replies.get(table) ?? {})
+      while (this.waitingWriters.length > 0 && !this.isBusy()) this.waitingWriters.shift()?.()
       if (this.underWay === 0) this.send()
     }
     this.underWay += gathered.size
     for (const [table, batch] of gathered) {
-      this.port.request(registryShard, { op: 'keyValueWrite', table, ...batch }, { onReply })
+      const op = { op: 'keyValueWrite', table, ...batch, ...this.quotas.get(table) } as const
+      const onReply = (reply: Answer<'keyValueWrite'>): void => {
+        this.underWay--
+        if (replies.set(table, unrefused(reply)).size === gathered.size) onWritten()
+      }
+      this.port.request<'keyValueWrite'>(registryShard, op, { onReply })
     }
   }
 }
@@ -272,7 +273,7 @@ export class GuardedStore implements RowStore {
 const scanBytes = 64 * 1024
 
 /** The store never refuses a request. If the disk is full, the answer comes late. */
-function unrefused<K extends ReadName>(answer: Answer<K>): Replies[K] {
+function unrefused<K extends ReadName | 'keyValueWrite'>(answer: Answer<K>): Replies[K] {
   assert(answer.error === undefined, 'the key-value store refuses nothing')
   return answer
 }

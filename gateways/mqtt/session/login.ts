@@ -25,7 +25,7 @@ import { SessionRows } from './session-rows.ts'
 import { isOfUser, sessionUserOf } from './session-user.ts'
 import { checkDiscard, firstRefusal } from './subscription-access.ts'
 import type { VhostChoice } from './vhost-choice.ts'
-import type { Will } from './will.ts'
+import type { StoredWill } from './will-rows.ts'
 
 /** Who is told how a login ends. */
 export interface LoginOwner {
@@ -37,12 +37,10 @@ export interface LoginOwner {
    */
   onLoginRefused(reason: number, text: string, slow: boolean): void
   /**
-   * The earlier session has ended with a will that was still waiting for its delay. It is published
-   * now.
+   * `resumed` is the record of the earlier session, or undefined if the session is new. `delayed` is the will of that
+   * session, which is cancelled if the client may resume it.
    */
-  onOldWill(will: Will): void
-  /** `resumed` is the record of the earlier session, or undefined if the session is new. */
-  onAccepted(rows: SessionRows, resumed: SessionRecord | undefined): void
+  onAccepted(rows: SessionRows, resumed: SessionRecord | undefined, delayed?: StoredWill): void
 }
 
 /** What a gateway thread has for all its clients. */
@@ -64,6 +62,8 @@ export class Login {
   private readonly owner: LoginOwner
   private readonly connect: Connect
   private clean: boolean
+  /** What an earlier connection has left. */
+  private earlierWill: StoredWill | undefined
 
   constructor(context: LoginContext, client: Client, owner: LoginOwner, connect: Connect) {
     this.context = context
@@ -172,9 +172,12 @@ export class Login {
     this.context.vhosts.choose(name, localPort, byCertificate, (vhost, user) => {
       if (!owner.wanted) return
       const origin = { protocol: 'mqtt', address, loopback, vhost, clientId: client.clientId }
-      client.bus.login({ ...origin, foreignOrigin, mechanism, user, password }, ({ error }) => {
-        if (error === undefined) this.open(vhost)
-        else this.refuse(error, `user '${user}' may not log in (${error.reason})`)
+      client.bus.login({ ...origin, foreignOrigin, mechanism, user, password }, (answer) => {
+        const { error } = answer
+        if (error !== undefined)
+          return this.refuse(error, `user '${user}' may not log in (${error.reason})`)
+        client.isMonitor = ['monitoring', 'administrator'].some((tag) => answer.tags.includes(tag))
+        this.open(vhost)
       })
     })
   }
@@ -203,15 +206,28 @@ export class Login {
     const store = new GuardedStore(this.context.store, bus)
     // The rows outlive the login. An arrow function would keep it in memory, and with it the whole CONNECT.
     const rows = new SessionRows(store, bus.vhostId, session, chargeMemory.bind(undefined, bus))
-    rows.load((record) => {
-      if (!owner.wanted) return
-      if (record === undefined) return this.accept(rows, undefined)
-      if (hasExpired(record, client.host.wall())) return this.discard(rows, record)
-      if (this.clean) return this.discardIfPermitted(rows, record)
-      this.afterOverdueWill(record, () => {
-        if (record.queue) this.checkQueue(rows, record)
-        else this.accept(rows, record)
-      })
+    let record: SessionRecord | undefined
+    let readsLeft = 2
+    const onRead = (): void => {
+      if (--readsLeft === 0 && owner.wanted) this.onSession(rows, record)
+    }
+    this.context.sessionEnds.wills.rows.load({ vhostId: bus.vhostId, session }, (stored) => {
+      this.earlierWill = stored
+      bus.guard(onRead)
+    })
+    rows.load((found) => {
+      record = found
+      onRead()
+    })
+  }
+
+  private onSession(rows: SessionRows, record: SessionRecord | undefined): void {
+    if (record === undefined) return this.accept(rows, undefined)
+    if (hasExpired(record, this.client.host.wall())) return this.discard(rows, record)
+    if (this.clean) return this.discardIfPermitted(rows, record)
+    this.afterOverdueWill(record, () => {
+      if (record.queue) this.checkQueue(rows, record)
+      else this.accept(rows, record)
     })
   }
 
@@ -222,14 +238,26 @@ export class Login {
     const done = (): void => {
       if (owner.wanted) client.bus.guard(goOn)
     }
-    this.context.sessionEnds.takeWill(ownerOf(client), willAt, () => false, done)
+    this.context.sessionEnds.takeWill(ownerOf(client), willAt, done)
+  }
+
+  /** A will that is due, or whose session has ended, comes before all that the client publishes from now on. */
+  private accept(rows: SessionRows, resumed: SessionRecord | undefined): void {
+    const { client, earlierWill, owner } = this
+    const { wills } = this.context.sessionEnds
+    if (earlierWill === undefined || (resumed !== undefined && !wills.isDue(earlierWill)))
+      return this.takeIdEverywhere(rows, resumed)
+    this.earlierWill = undefined
+    wills.publish(client.bus, earlierWill, () => {
+      if (owner.wanted) this.takeIdEverywhere(rows, resumed)
+    })
   }
 
   /**
    * If the registry has lost the node of an earlier connection, the other leaders of a cluster may still serve that
    * connection. It holds messages and ids of the session there, so each of their shards has to give up the client id too.
    */
-  private accept(rows: SessionRows, resumed: SessionRecord | undefined): void {
+  private takeIdEverywhere(rows: SessionRows, resumed: SessionRecord | undefined): void {
     const { bus, durable, session, settings } = this.client
     if (durable && resumed === undefined && this.context.store.lacksSpace()) {
       const text = 'the disks of the cluster are nearly full, so it stores no new sessions now'
@@ -241,7 +269,7 @@ export class Login {
       links.filter(({ shard }) => groupOfShard(shard, settings.leaders) !== registryGroup),
       ({ shard }, answered) => bus.request(shard, op, answered),
       () => {
-        if (this.owner.wanted) this.owner.onAccepted(rows, resumed)
+        if (this.owner.wanted) this.owner.onAccepted(rows, resumed, this.earlierWill)
       },
     )
   }
@@ -284,14 +312,8 @@ export class Login {
     const onStepDone = (): void => {
       if (--stepsLeft === 0 && owner.wanted) this.accept(rows, undefined)
     }
-    const publish = (will: Will): boolean => {
-      // The will of another user must not get the permissions of this one.
-      if (!owner.wanted || !isOfUser(client.bus, record)) return false
-      owner.onOldWill(will)
-      return true
-    }
     if (record.willAt > 0)
-      sessionEnds.takeWill(of, record.willAt, publish, () => client.bus.guard(onStepDone))
+      sessionEnds.takeWill(of, record.willAt, () => client.bus.guard(onStepDone))
     sessionEnds.end(client.bus, of, record, (refusal) => {
       if (refusal === undefined) onStepDone()
       else if (owner.wanted) this.refuse(refusal, refusal.text)

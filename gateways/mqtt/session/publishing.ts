@@ -30,11 +30,14 @@ export interface Source {
   ingress(): GatewayLink
 }
 
+/** Stands for the packet id of a will. No client would send it again, so a cluster repeats it like a message of QoS 1. */
+export const noPacket = -1
+
 /** A message to publish. Positions are into `bytes`, which `scan` has seen. */
 export interface Publish {
   qos: number
   retain: boolean
-  /** 0 if no confirm is wanted, as for a will. */
+  /** 0 if no confirm is wanted. */
   packetId: number
   /**
    * The routing key (as a shortstr) of the queues that remember packet ids of QoS 2 and get this
@@ -87,8 +90,8 @@ export class Publishing {
     }
     let basic: Uint8Array = qos === 0 ? transientBasic : persistentBasic
     let entryFlags = qos === 0 ? 0 : EntryFlag.persistent
-    if (isConfirmed)
-      entryFlags |= qos === 2 ? EntryFlag.confirm | EntryFlag.once : EntryFlag.confirm
+    if (isConfirmed) entryFlags |= EntryFlag.confirm
+    if (isConfirmed && qos === 2 && publish.packetId !== noPacket) entryFlags |= EntryFlag.once
     if (onlyShard >= 0) entryFlags |= EntryFlag.here
     if (propsSize > 0) {
       const { bytes, propsAt } = publish

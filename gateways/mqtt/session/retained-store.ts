@@ -6,11 +6,17 @@
 
 import { Buffer } from 'node:buffer'
 import type { TopicPublish } from '../../../shared/bus/control.ts'
+import type { Replies } from '../../../shared/bus/replies.ts'
+import type { Log } from '../../../shared/log.ts'
+import { topicToRoutingKey } from '../../../shared/message/native-part.ts'
+import { mapKey } from '../../../shared/text-map.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
 import type { Clock } from '../../host/protocol.ts'
+import type { MqttSettings } from '../mapping/settings.ts'
 import { matches } from '../mapping/topic.ts'
 import type { KeyValueClient } from './key-value-client.ts'
 import type { Publish } from './publishing.ts'
+import { hasInternalPermissions } from './session-user.ts'
 
 /** One retained message. */
 export interface RetainedMessage {
@@ -30,16 +36,34 @@ const version = 1
 const headBytes = 12
 /** So many clients of a thread may read a large page at a time. Each takes milliseconds, and up to a megabyte. */
 export const turnsMax = 4
+/** A vhost at its limit is logged so often. */
+const warnMs = 60_000
+/** Expired messages count until they are read. So those of a vhost near its limit are all read, at most so often. */
+const purgeMs = 300_000
+const purgePageBytes = 64 * 1024
+
+type WriteReply = Replies['keyValueWrite']
 
 export class RetainedStore {
   private readonly store: KeyValueClient
   private readonly clock: Clock
   private readonly waiting: ((endTurn: () => void) => void)[] = []
   private turns = 0
+  private readonly log: Log
+  private readonly settings: MqttSettings
+  /** By the id of a vhost: when it may be logged and purged again. */
+  private readonly warnAt: Map<number, number> = new Map()
+  private readonly purgeAt: Map<number, number> = new Map()
+  /** One reply is for thousands of messages. */
+  private readonly refusedIn: WeakMap<WriteReply, ReadonlySet<string>> = new WeakMap()
 
-  constructor(store: KeyValueClient, clock: Clock) {
+  constructor(store: KeyValueClient, clock: Clock, log: Log, settings: MqttSettings) {
     this.store = store
     this.clock = clock
+    this.log = log
+    this.settings = settings
+    const { retainedBytesMax: bytesMax, retainedMessagesMax: rowsMax } = settings
+    store.setQuota(table, { rowsMax, bytesMax })
   }
 
   /** Whether so much is on its way to the disk that no more should be stored now. */
@@ -52,18 +76,29 @@ export class RetainedStore {
     return payloadSize > 0 && this.store.lacksSpace()
   }
 
-  /** A message without payload deletes the retained message of its topic. */
+  /**
+   * A message without payload deletes the retained message of its topic. `done` is told if a limit of the vhost has
+   * kept it out. `author` is the connection that has the client id.
+   */
   keep(
-    { slot, vhostId }: BusConnection,
+    publisher: BusConnection,
     topic: string,
     packet: Publish,
-    done: () => void,
-    ifPermitted?: TopicPublish,
+    done: (isOverLimit: boolean) => void,
+    author: BusConnection = publisher,
   ): void {
+    const { vhost, vhostId } = publisher
     const key = keyOf(vhostId, topic)
     const write = (value: Buffer | null): void => {
-      if (ifPermitted === undefined) this.store.write(table, key, value, done, slot)
-      else this.store.writeIf(ifPermitted, table, [key, value], done, slot)
+      const size = value?.length ?? 0
+      const onWritten = (reply: WriteReply): void => {
+        const isOverLimit = this.isRefused(reply, key, size)
+        if (isOverLimit) this.warn(vhostId, vhost, topic)
+        if (reply.nearlyFull?.includes(vhostId)) this.purgeIfDue(vhostId)
+        done(isOverLimit)
+      }
+      const row = [key, value, this.permissionFor(publisher, topic)] as const
+      this.store.writeRow(table, row, onWritten, author.slot)
     }
     if (packet.payloadSize === 0) {
       write(null)
@@ -85,6 +120,49 @@ export class RetainedStore {
     at += scan.lastingSize
     value.set(payloadBytes.subarray(payloadAt, payloadAt + payloadSize), at)
     write(value)
+  }
+
+  /** The registry knows of a revoked permission before any gateway does. It cannot ask other backends. */
+  private permissionFor(bus: BusConnection, topic: string): TopicPublish | undefined {
+    if (!hasInternalPermissions(bus)) return undefined
+    const { clientId, user, vhost } = bus
+    const { exchange } = this.settings
+    return { clientId, exchange, key: topicToRoutingKey(topic), user, vhost }
+  }
+
+  private isRefused(reply: WriteReply, key: Uint8Array, size: number): boolean {
+    const { refused } = reply
+    if (refused === undefined || refused.length === 0) return false
+    const names = (): Set<string> => new Set(refused.map(([each, bytes]) => nameOf(each, bytes)))
+    return this.refusedIn.getOrInsertComputed(reply, names).has(nameOf(key, size))
+  }
+
+  private warn(vhostId: number, vhost: string, topic: string): void {
+    const { clock, log, settings } = this
+    if (clock.now() < (this.warnAt.get(vhostId) ?? 0)) return
+    this.warnAt.set(vhostId, clock.now() + warnMs)
+    const text =
+      'MQTT: messages are not retained, since their vhost has reached ' +
+      `mqtt.retained_message_store.max_messages (${settings.retainedMessagesMax}) ` +
+      `or max_size_bytes (${settings.retainedBytesMax})`
+    log.warn(text, { vhost, topic })
+  }
+
+  private purgeIfDue(vhostId: number): void {
+    if (this.clock.now() < (this.purgeAt.get(vhostId) ?? 0)) return
+    this.purgeAt.set(vhostId, Number.POSITIVE_INFINITY)
+    const prefix = Buffer.from(`${vhostId}\0`)
+    const goOn = (after: Uint8Array | null): void =>
+      this.store.scan(table, prefix, null, after, purgePageBytes, (rows, next) => {
+        this.alive(
+          vhostId,
+          undefined,
+          rows.map(([, value]) => value),
+        )
+        if (next !== null) goOn(next)
+        else this.purgeAt.set(vhostId, this.clock.now() + purgeMs)
+      })
+    goOn(null)
   }
 
   /** Calls `read` when a large page may be read. It has to call `endTurn` once, even if its client has gone. */
@@ -131,7 +209,7 @@ export class RetainedStore {
   /** The messages that have not expired. The others are deleted. */
   private alive(
     vhostId: number,
-    filter: string,
+    filter: string | undefined,
     values: readonly Uint8Array[],
   ): readonly RetainedMessage[] {
     const now = this.clock.wall()
@@ -139,7 +217,8 @@ export class RetainedStore {
     const messages = values.flatMap((value) => {
       const message = readRetained(value)
       // The store shortens very long topics, so it may find a row whose topic does not match.
-      if (message === undefined || !matches(filter, message.topic)) return []
+      if (message === undefined || (filter !== undefined && !matches(filter, message.topic)))
+        return []
       if (message.expiresAt === 0 || message.expiresAt > now) return [message]
       expired.push({ key: keyOf(vhostId, message.topic), head: value.subarray(0, headBytes) })
       return []
@@ -147,6 +226,10 @@ export class RetainedStore {
     if (expired.length > 0) this.store.deleteUnchanged(table, expired)
     return messages
   }
+}
+
+function nameOf(key: Uint8Array, size: number): string {
+  return mapKey(`${size} ${Buffer.from(key).toString('latin1')}`)
 }
 
 function keyOf(vhostId: number, topic: string): Buffer {

@@ -3,32 +3,30 @@
 // none, and only those that are due have to be read.
 //
 //   mqtt.due   when, ms since 1970 (u64) | vhost id | 0 | session | 0 | kind     what to do, for whom
+//
+// The row for a will is only a timer (see will-rows.ts). In those of earlier builds, it contains the will.
 
 import { Buffer } from 'node:buffer'
-import type { GatewayPort } from '../../../shared/bus/gateway-port.ts'
 import { forAll } from '../../../shared/countdown.ts'
 import type { Refusal } from '../../../shared/errors.ts'
-import type { Log } from '../../../shared/log.ts'
 import { nodeUser } from '../../../shared/topology/permissions.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
-import type { Clock } from '../../host/protocol.ts'
-import type { MqttSettings } from '../mapping/settings.ts'
 import { sessionName } from '../mapping/topic.ts'
 import type { AbsentName } from './absent-client.ts'
 import { AbsentClient, busHostOf } from './absent-client.ts'
-import type { KeyValueClient } from './key-value-client.ts'
 import { GuardedStore } from './key-value-client.ts'
 import { deleteSessionQueues } from './queue-requests.ts'
-import type { RetainedStore } from './retained-store.ts'
-import type { Retries } from './retries.ts'
 import type { SessionRecord, StoredSession } from './session-record.ts'
 import { forEver, hasExpired } from './session-record.ts'
 import { SessionRows, scanSessions } from './session-rows.ts'
 import { readSessionUser } from './session-user.ts'
 import type { SharedQueues } from './shared-queues.ts'
 import type { Will } from './will.ts'
-import { decodeWill, encodeWill } from './will.ts'
-import { willAttempt } from './will-publish.ts'
+import { decodeWill } from './will.ts'
+import type { WillContext } from './will-publish.ts'
+import type { StoredWill, WillKey } from './will-rows.ts'
+import { WillSearch } from './will-search.ts'
+import { Wills } from './wills.ts'
 
 const table = 'mqtt.due'
 const timeBytes = 8
@@ -39,8 +37,8 @@ const findDueMs = 30_000
 const retryMs = 2000
 /** A node that comes back within so many times `cluster.failure_timeout` finds its sessions untouched. */
 const timeoutsUntilStale = 6
-/** A delayed will of up to this size is stored even when the disks are nearly full, since a session has only one. */
-const smallWillBytes = 1024
+/** The same for clients with a will. A node that has lost the majority closes its clients after that time too. */
+const timeoutsUntilWills = 2
 
 interface Due extends AbsentName {
   readonly vhostId: number
@@ -57,18 +55,13 @@ export interface SessionOwner extends AbsentName {
 }
 
 /** What a gateway thread has for all its clients. */
-export interface SessionEndsContext {
-  readonly port: GatewayPort
-  readonly log: Log
-  readonly clock: Clock
-  readonly settings: MqttSettings
-  readonly store: KeyValueClient
-  readonly retained: RetainedStore
-  readonly retries: Retries
+export interface SessionEndsContext extends WillContext {
   readonly sharedQueues: SharedQueues
 }
 
 export class SessionEnds {
+  readonly wills: Wills
+  readonly willSearch: WillSearch
   private readonly context: SessionEndsContext
   /** When the store is read next, on the clock of the host. */
   private nextAt: number
@@ -84,15 +77,23 @@ export class SessionEnds {
     this.context = context
     this.nextAt = 0
     this.findingDue = false
+    this.wills = new Wills(context, {
+      add: (stored) => this.add(stored, stored.dueAt, 'will'),
+      remove: (stored, author) => this.removeRow(keyOf(stored, stored.dueAt, 'will'), author),
+    })
+    this.willSearch = new WillSearch(context, this.wills, (stored, done) =>
+      this.settleWill(stored, done),
+    )
     context.port.onGatewayLost = () => this.onGatewayLost()
   }
 
   deadline(): number {
-    return Math.min(this.nextAt, this.staleAt)
+    return Math.min(this.nextAt, this.staleAt, this.willSearch.nextAt)
   }
 
   onDeadline(now: number): void {
     if (!this.findingDue) this.findDue()
+    if (now >= this.willSearch.nextAt) this.willSearch.begin()
     if (now < this.staleAt) return
     this.staleAt = Number.POSITIVE_INFINITY
     this.findStale(++this.staleSearch, null)
@@ -103,16 +104,7 @@ export class SessionEnds {
     const { clock, settings } = this.context
     this.nextAt = 0
     this.staleAt = clock.now() + timeoutsUntilStale * settings.failureTimeoutMs
-  }
-
-  /** The will is published at `at` (ms since 1970), unless `cancel` comes first. */
-  addWill(owner: SessionOwner, at: number, will: Will): void {
-    const { log, store } = this.context
-    const bytes = will.topic.length + will.properties.length + will.payload.length
-    if (bytes <= smallWillBytes || !store.lacksSpace()) return this.add(owner, at, 'will', will)
-    const text =
-      'MQTT: a large delayed will is dropped, since the disks of the cluster are nearly full'
-    log.warn(text, { code: 'disk_alarm', client_id: owner.session })
+    this.willSearch.onGatewayLost(timeoutsUntilWills * settings.failureTimeoutMs)
   }
 
   /**
@@ -120,8 +112,7 @@ export class SessionEnds {
    * this time has to be saved afterwards, so that a crash leaves no record without its row.
    */
   addEnd(owner: SessionOwner, at: number): void {
-    this.add(owner, at, 'end', undefined)
-    this.context.store.send()
+    this.add(owner, at, 'end')
   }
 
   /** Has the record of a session checked when its client id is likely to be free. Returns when that is. */
@@ -157,39 +148,26 @@ export class SessionEnds {
    * says that there was none.
    */
   cancel(owner: SessionOwner, willAt: number, endAt: number): void {
-    const remove = (key: Buffer): void =>
-      this.context.store.write(table, key, null, () => undefined, owner.connection)
-    if (willAt > 0) remove(keyOf(owner, willAt, 'will'))
-    if (endAt > 0) remove(keyOf(owner, endAt, 'end'))
+    if (willAt > 0) this.removeRow(keyOf(owner, willAt, 'will'), owner.connection)
+    if (endAt > 0) this.removeRow(keyOf(owner, endAt, 'end'), owner.connection)
   }
 
-  /**
-   * The session ends before its will was due, or the will is overdue. Removes the will and offers it to `publish`. If that
-   * returns false, the will is published here, in the name of its own user.
-   */
-  takeWill(
-    owner: SessionOwner,
-    at: number,
-    publish: (will: Will) => boolean,
-    done: () => void,
-  ): void {
-    const key = keyOf(owner, at, 'will')
-    this.context.store.take(table, key, (value) => {
-      const due = value === undefined ? undefined : readDue(key, value)
-      if (due?.will !== undefined && !publish(due.will)) this.publishWill(due, due.will, done)
-      else done()
-    })
+  /** Publishes a will that an earlier build has stored, since it is overdue or its session ends. */
+  takeWill(owner: SessionOwner, at: number, done: () => void): void {
+    this.takeDue(keyOf(owner, at, 'will'), done)
   }
 
-  private add(owner: SessionOwner, at: number, kind: Due['kind'], will: Will | undefined): void {
+  private removeRow(key: Buffer, author: number): void {
+    this.context.store.write(table, key, null, () => undefined, author)
+  }
+
+  /** The row is written even for a connection that is cut off, since it only has other rows checked. */
+  private add(owner: AbsentName & WillKey, at: number, kind: Due['kind']): void {
     const { clientId, user, vhost } = owner
-    // Earlier builds end a session in the name of its user, whoever has that name by then.
-    const incarnation = will && owner.incarnation
-    const value = { kind, user, incarnation, vhost, clientId, will: will && encodeWill(will) }
-    const bytes = Buffer.from(JSON.stringify(value))
-    // An end is always written. It only has the record checked, without which the session might never expire.
-    const author = kind === 'will' ? owner.connection : 0
-    this.context.store.write(table, keyOf(owner, at, kind), bytes, () => undefined, author)
+    const { store } = this.context
+    const bytes = Buffer.from(JSON.stringify({ kind, user, vhost, clientId }))
+    store.write(table, keyOf(owner, at, kind), bytes, () => undefined)
+    store.send()
     this.nextAt = Math.min(
       this.nextAt,
       this.context.clock.now() + Math.max(0, at - this.context.clock.wall()),
@@ -227,26 +205,26 @@ export class SessionEnds {
   private takeDue(key: Uint8Array, done: () => void): void {
     this.context.store.take(table, key, (value) => {
       const due = value === undefined ? undefined : readDue(key, value)
-      if (due?.kind === 'end')
+      if (due === undefined) done()
+      else if (due.kind === 'end')
         this.actFor(asNode(due), (client) => this.endIfExpired(client, done), done)
-      else if (due?.will !== undefined) this.publishWill(due, due.will, done)
-      else done()
+      else if (due.will !== undefined)
+        this.wills.publisher.publishFor(due, due.will, undefined, done)
+      else this.willSearch.check({ vhostId: due.vhostId, session: sessionName(due.clientId) }, done)
     })
   }
 
-  private publishWill(due: Due, will: Will, done: () => void): void {
-    const { clock, retained, retries, store } = this.context
+  private settleWill(stored: StoredWill, done: (isIdInUse: boolean) => void): void {
+    const onVhostGone = (): void => this.wills.rows.remove(stored, 0)
     const act = (client: AbsentClient): void => {
-      // The vhost may have been deleted, and its name given to another one.
-      if (client.bus.vhostId !== due.vhostId) return store.closeAfterWrites(client.bus, done)
-      const publish = willAttempt(client, client.bus, clock, retained, will)
-      retries.untilDone(() => {
-        if (!publish()) return false
-        store.closeAfterWrites(client.bus, done)
-        return true
-      })
+      // The name of the vhost may belong to another one by now.
+      if (client.bus.vhostId !== stored.vhostId) onVhostGone()
+      this.endIfExpired(client, done)
     }
-    this.actFor(due, act, done)
+    this.actFor(asNode(stored), act, ({ reason }) => {
+      if (reason === 'noVhost') onVhostGone()
+      done(false)
+    })
   }
 
   /**
@@ -271,34 +249,44 @@ export class SessionEnds {
   }
 
   /**
-   * Ends the session of a client that is gone, if its time has come. If nobody has seen the
-   * connection end (after a crash), the time until the end begins now.
+   * Publishes the will of a client that is gone and ends its session, if their times have come. If nobody has seen the
+   * connection end (after a crash), these times begin now. Whoever gets the client id does both.
    */
-  private endIfExpired(client: AbsentClient, done: () => void): void {
+  private endIfExpired(client: AbsentClient, done: (isIdInUse: boolean) => void): void {
     const { bus, session } = client
-    const { clock, store } = this.context
     const owner = { ...client.name, connection: bus.slot, session, vhostId: bus.vhostId }
-    const close = (): void => store.closeAfterWrites(bus, done)
     bus.takeFreeClientId(session, (taken) => {
-      const rows = this.rowsOf(bus, owner)
-      rows.load((record) => {
-        const now = clock.wall()
-        if (record === undefined || record.expirySeconds >= forEver) return close()
-        if (taken && hasExpired(record, now)) {
-          return this.remove(bus, owner, record, (refusal) => {
-            if (refusal === undefined) close()
-            else rows.save({ ...record, endAt: this.checkSoon(owner) }, close)
-          })
-        }
-        if (taken && record.leftAt === 0) {
-          const endAt = now + record.expirySeconds * 1000
-          this.addEnd(owner, endAt)
-          return rows.save({ ...record, leftAt: now, endAt }, close)
-        }
-        // Whoever has the client id may go without ending the session, as a refused client does.
-        if (record.leftAt !== 0) this.addEnd(owner, Math.max(record.endAt, now + retryMs))
-        close()
-      })
+      const close = (): void => this.context.store.closeAfterWrites(bus, () => done(!taken))
+      const checkRecord = (): void => this.checkRecord(bus, owner, taken, close)
+      if (taken) this.wills.settle(bus, owner, checkRecord)
+      else checkRecord()
+    })
+  }
+
+  private checkRecord(
+    bus: BusConnection,
+    owner: SessionOwner,
+    taken: boolean,
+    close: () => void,
+  ): void {
+    const rows = this.rowsOf(bus, owner)
+    rows.load((record) => {
+      const now = this.context.clock.wall()
+      if (record === undefined || record.expirySeconds >= forEver) return close()
+      if (taken && hasExpired(record, now)) {
+        return this.remove(bus, owner, record, (refusal) => {
+          if (refusal === undefined) close()
+          else rows.save({ ...record, endAt: this.checkSoon(owner) }, close)
+        })
+      }
+      if (taken && record.leftAt === 0) {
+        const endAt = now + record.expirySeconds * 1000
+        this.addEnd(owner, endAt)
+        return rows.save({ ...record, leftAt: now, endAt }, close)
+      }
+      // Whoever has the client id may go without ending the session, as a refused client does.
+      if (record.leftAt !== 0) this.addEnd(owner, Math.max(record.endAt, now + retryMs))
+      close()
     })
   }
 
@@ -372,7 +360,7 @@ function asNode({ clientId, vhost }: Omit<AbsentName, 'user'>): AbsentName {
   return { user: nodeUser, vhost, clientId }
 }
 
-function keyOf(owner: SessionOwner, at: number, kind: Due['kind']): Buffer {
+function keyOf(owner: WillKey, at: number, kind: Due['kind']): Buffer {
   const time = Buffer.alloc(timeBytes)
   time.writeBigUInt64BE(BigInt(Math.floor(at)))
   return Buffer.concat([time, Buffer.from(`${owner.vhostId}\0${owner.session}\0${kind}`)])

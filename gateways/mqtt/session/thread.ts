@@ -2,7 +2,7 @@
 
 import type { MqttSettings } from '../mapping/settings.ts'
 import type { BanList } from './ban-list.ts'
-import type { Counters } from './counters.ts'
+import type { ThreadCounters } from './counters.ts'
 import type { LoginContext } from './login.ts'
 import type { MessageView } from './message-view.ts'
 import type { Qos0Deliveries } from './qos0-delivery.ts'
@@ -13,7 +13,7 @@ import type { SysTopics } from './sys-topics.ts'
 
 export interface MqttThread extends LoginContext {
   readonly settings: MqttSettings
-  readonly counters: Counters
+  readonly counters: ThreadCounters
   readonly bans: BanList
   readonly sharedQueues: SharedQueues
   /** Reads the messages that come from the bus, one after another. */

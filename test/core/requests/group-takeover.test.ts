@@ -32,23 +32,26 @@ function takeoverOf(shard: number) {
   return { node, port, ask, open, declare, finish, hasQueue }
 }
 
-test.each([true, false])(
-  'an auto-delete queue stays if its connection is open at the registry: %s',
-  (isOpen) => {
-    const { ask, open, declare, finish, hasQueue } = takeoverOf(1)
-    open(1)
-    declare(1)
-    if (!isOpen) ask(0, { op: 'closeConnection', connection: 1 })
-    finish()
-    expect(hasQueue()).toBe(isOpen)
-  },
-)
-
-test('a client that declares the auto-delete queue of its last connection again has one afterwards', () => {
+test('an auto-delete queue that never had a consumer stays without its connection', () => {
   const { ask, open, declare, finish, hasQueue } = takeoverOf(1)
   open(1)
   declare(1)
   ask(0, { op: 'closeConnection', connection: 1 })
+  finish()
+  expect(hasQueue()).toBe(true)
+})
+
+test('a client that declares the auto-delete queue of its last connection again has one afterwards', () => {
+  const { node, open, declare, finish, hasQueue } = takeoverOf(1)
+  const { port, links } = node.startGateway()
+  const last = new SimConnection(port, 'last')
+  open(1)
+  declare(1)
+  new SimChannel(last).consume(queue, { resumable: true })
+  node.settle()
+  for (const [shard, { id }] of links.entries()) node.shard(shard).loseGateway(id, true)
+  // Only the leader before has counted that consumer.
+  node.shard(1).requests.takeover.movedConsumers.clear()
   open(2)
   declare(2)
   finish()

@@ -25,6 +25,8 @@ function newLeader() {
         arguments: [],
       })
     }
+    node.settle()
+    new SimChannel(connection).consume(`${owner} autoDelete`, { resumable: true })
   }
   node.settle()
   const lose = ({ links }: SimGateway, isMoving: boolean): void => {
@@ -32,6 +34,8 @@ function newLeader() {
     node.settle()
   }
   lose(earlier, true)
+  // Only the leader before has counted them.
+  for (const shard of [0, 1]) node.shard(shard).requests.takeover.movedConsumers.clear()
   const queues = (): string[] => [
     ...(node.shard(0).state.topology.vhosts.get('/')?.queues.keys() ?? []),
   ]
@@ -61,7 +65,7 @@ function newLeader() {
 test('the gateways go on together, when the queues of dead connections are gone', () => {
   const { node, queues, restore } = newLeader()
   const [one, fresh, two] = [node.startGateway(), node.startGateway(), node.startGateway()]
-  new SimConnection(two.port, 'alive')
+  new SimChannel(new SimConnection(two.port, 'alive')).consume('alive autoDelete')
   node.settle()
   const early = [restore(one), restore(fresh, true)]
   expect([early.map((goesOn) => goesOn()), queues().length]).toEqual([[false, false], 6])

@@ -143,7 +143,7 @@ test('a session expires although its client has hung up while resuming it', () =
 
 test.each([
   [0, 'mqtt.retained'],
-  [1, 'mqtt.due'],
+  [1, 'mqtt.will'],
 ])(
   'a will with a delay of %i s and the record name their connection, but the end does not',
   (willDelayInterval, table) => {
@@ -155,8 +155,10 @@ test.each([
       properties: { willDelayInterval },
     })
     const slot = rig.askedOf('openConnection')[0]?.['connection']
+    rig.asked.length = 0
     rig.send({ cmd: 'disconnect', reasonCode: 4 })
-    expect(rig.askedOf('keyValueWrite').slice(-3)).toMatchObject([
+    const writes = rig.askedOf('keyValueWrite')
+    expect(writes.filter((write, i) => i === 0 || write['table'] !== 'mqtt.due')).toMatchObject([
       { table: 'mqtt.due', authors: [0] },
       { table: 'mqtt.session', authors: [slot] },
       { table, authors: [slot] },

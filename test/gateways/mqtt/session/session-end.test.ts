@@ -68,6 +68,7 @@ test('a retained will is stored with its payload, without waiting for an answer 
   const will = { topic: 'status', payload: Buffer.from('offline'), retain: true }
   rig.send({ cmd: 'connect', protocolVersion: 5, clientId: 'device', username: 'guest', will })
   rig.answers.set('checkAccess', () => undefined)
+  rig.asked.length = 0
   rig.session.onShutdown('stopped')
   rig.settle()
   const rows = rig.askedOf('keyValueWrite').flatMap(({ rows }) => rows as [Buffer, Buffer][])
