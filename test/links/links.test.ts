@@ -136,6 +136,19 @@ describe('shovels', () => {
     },
   )
 
+  it.each(['localUri', 'uri'] as const)(
+    'leave it to an exchange to route a delayed message later (%s)',
+    async (uri) => {
+      const [near] = await sitesOf(pair)
+      await near.channel.assertExchange('later', 'fanout', {
+        arguments: { 'x-delayed-exchange': true },
+      })
+      await near.fill('from', ['a'], { headers: { 'x-delay': 3_600_000 } })
+      await shovel(near, { 'dest-uri': near[uri], 'dest-exchange': 'later' })
+      await near.status('shovels', { forwarded: 1, unroutable: 0 })
+    },
+  )
+
   it('do not serve to guess the passwords of this node', async () => {
     const [near] = await sitesOf(pair)
     const { name } = await addAccount(near.clients, '', near.vhost)

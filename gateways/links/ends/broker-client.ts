@@ -45,7 +45,10 @@ export interface PublishOptions {
   readonly ackMode: AckMode
   /** The queue that all messages are routed to, if there is one. When it is deleted, the link fails. */
   readonly queue: string | undefined
-  /** Without `queue`: hears of each message that its exchange could not route. */
+  /**
+   * Without `queue`: hears of each message that its exchange could not route. Those with a delay are left out, since
+   * an exchange would return them at once, although a queue may be bound before their time.
+   */
   readonly onUnroutable?: () => void
 }
 

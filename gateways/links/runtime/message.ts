@@ -12,11 +12,12 @@ import {
   decodeProperties,
   PropertyScan,
 } from '../../../shared/message/properties.ts'
-import type { FieldTable } from '../../../shared/message/value.ts'
+import type { FieldTable, FieldValue } from '../../../shared/message/value.ts'
 import { integerOf } from '../../../shared/message/value.ts'
 
 const nothing = viewOf(new Uint8Array(0))
 const scan = new PropertyScan()
+const delayKey = Buffer.from('x-delay')
 const deliveryCountKey = Buffer.from('x-delivery-count')
 
 /** A range of bytes in somebody else's memory. */
@@ -96,9 +97,19 @@ export class LinkMessage {
 
   /** How many failed deliveries a quorum queue has counted. */
   deliveryCount(): number {
+    return Number(integerOf(this.header(deliveryCountKey)) ?? 0)
+  }
+
+  // HOT: once per message to an exchange
+  /** Whether it asks an exchange to route it later, by the bindings of that time. */
+  hasDelay(): boolean {
+    return this.header(delayKey) !== undefined
+  }
+
+  private header(key: Uint8Array): FieldValue | undefined {
     const { at, size, view } = this.props
-    scan.scan(view.bytes, at, size)
-    return Number(integerOf(decodeHeader(scan, view.bytes, deliveryCountKey)) ?? 0)
+    scan.scanView(view, at, size)
+    return decodeHeader(scan, view.bytes, key)
   }
 
   size(): number {

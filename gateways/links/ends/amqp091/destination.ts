@@ -76,7 +76,9 @@ export class Amqp091Destination implements Destination, ChannelUser {
   }
 
   /** Writes basic.publish and the content header. */
-  private writeHead({ body, props, route }: LinkMessage): void {
+  private writeHead(message: LinkMessage): void {
+    const { body, props, route } = message
+    const isMandatory = this.onUnroutable ? !message.hasDelay() : this.queue !== undefined
     const { frameMax, socket } = this.connection
     const { out } = socket
     const headerSize = headerFrameSize(props.size)
@@ -93,7 +95,7 @@ export class Amqp091Destination implements Destination, ChannelUser {
     view.setInt32(at + 7, BASIC_PUBLISH)
     view.setUint16(at + 11, 0)
     const mandatoryAt = route.copyTo(view, at + 13)
-    view.setUint8(mandatoryAt, this.queue === undefined && this.onUnroutable === undefined ? 0 : 1)
+    view.setUint8(mandatoryAt, isMandatory ? 1 : 0)
     view.setUint8(mandatoryAt + 1, FRAME_END)
     out.at = encodeContentHeader(
       out.bytes,

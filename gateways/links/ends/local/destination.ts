@@ -29,16 +29,18 @@ export class LocalDestination implements Destination {
   private readonly channel: BusChannel
   private readonly flags: number
   private readonly isForQueue: boolean
+  private readonly tellsUnroutable: boolean
   private readonly sizeMax: number
   private events: DestinationEvents | undefined
 
   constructor(connection: LocalConnection, { ackMode, onUnroutable, queue }: PublishOptions) {
     this.connection = connection
     this.isForQueue = queue !== undefined
+    this.tellsUnroutable = onUnroutable !== undefined
     this.sizeMax = connection.attempt.host.settings.max_message_size
     this.flags =
       (ackMode === 'on-confirm' ? EntryFlag.confirm : 0) |
-      (this.isForQueue || onUnroutable ? EntryFlag.mandatory : 0)
+      (this.isForQueue ? EntryFlag.mandatory : 0)
     this.channel = connection.openChannel({
       onConfirm: (count, nack) => this.events?.onSettled(count, nack ? 'refused' : 'accepted'),
       onReturn: onUnroutable ?? (() => connection.fail(unroutableText(queue))),
@@ -102,7 +104,8 @@ export class LocalDestination implements Destination {
     const { body, native, props, route } = message
     const { arena } = channel.connection.port
     const { slabs } = channel.link ?? channel.ingress(message.exchange(), message.routingKey())
-    const flags = this.flags | propertyFlags(scan)
+    const mandatory = this.tellsUnroutable && !message.hasDelay() ? EntryFlag.mandatory : 0
+    const flags = this.flags | mandatory | propertyFlags(scan)
     const extraSize = furtherKeys.size + native.size
     const headSize = route.size + extraSize + props.size
     if (headSize + body.size <= contiguousMax) {
