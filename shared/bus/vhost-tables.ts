@@ -11,4 +11,5 @@ export const vhostTables: readonly string[] = [
   'mqtt.will',
   'queue.consumed',
   'shovel.place',
+  'shovel.queue',
 ]
