@@ -13,6 +13,7 @@ import type { Refusal } from '../../../shared/errors.ts'
 import { EMPTY_TABLE } from '../../../shared/message/value.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import { PacketType } from '../codec/constants.ts'
+import { codeOf } from '../mapping/refusal-code.ts'
 import { receivedQueues } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
 import { noDelivery } from './inflight.ts'
@@ -87,6 +88,8 @@ export class ReceivedIds {
   private opening: boolean
   /** The queues cannot be used, so ids are kept in memory only. */
   private failed: boolean
+  /** There was no room for the queues. A later connection may find some, so no message is taken without them. */
+  private shortage: Refusal | undefined
   /** An id was removed from the queues without waiting for the disk. */
   private hasForgotten = false
   /** When a session is resumed: called once all its old ids are known. */
@@ -123,9 +126,14 @@ export class ReceivedIds {
 
   /**
    * For a session that outlives its connection: whether the queues are ready. If not, the client is
-   * not read until they are.
+   * not read until they are, or is disconnected if there is no room for them.
    */
   ready(): boolean {
+    if (this.shortage !== undefined) {
+      const text = `the ids of its QoS 2 messages cannot be stored: ${this.shortage.text}`
+      this.client.owner.disconnect(codeOf(this.shortage), text)
+      return false
+    }
     if (this.queued || this.failed) return true
     if (!this.opening) {
       this.open(this.client.bus.awaiting(() => undefined))
@@ -390,7 +398,10 @@ export class ReceivedIds {
     const key = names[client.ingress().shard] as string
     let left = this.queues.length
     const onOpened = (error?: Refusal): void => {
-      if (error !== undefined) this.fallBack(error.text)
+      if (error?.reason === 'limit' || error?.reason === 'diskFull') {
+        this.shortage = error
+        this.failed = true
+      } else if (error !== undefined) this.fallBack(error.text)
       left--
       if (left > 0) return
       this.opening = false
