@@ -15,6 +15,7 @@ import { readId } from '../../shared/stream/publishing-id.ts'
 import { checkAccess } from '../../shared/topology/permissions.ts'
 import type { ExchangeRecord, QueueRecord } from '../../shared/topology/records.ts'
 import type { ResourceKind } from '../../shared/topology/rights.ts'
+import { isUnfinished } from '../../shared/topology/super-streams.ts'
 import { chargePublish, ratesOf } from '../dispatch/publish-pauses.ts'
 import type { GatewayEnd, ShardChannel, ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
@@ -457,6 +458,10 @@ export class StreamClients {
     if (refused !== undefined) return state.refuse(end, request, refused)
     if (exchange === undefined) {
       return state.refuse(end, request, noExchange(op.name, vhost.name))
+    }
+    if (op.wanted !== undefined && isUnfinished(exchange, op.wanted)) {
+      const text = `${resourceText('exchange', op.name, vhost.name)} lacks partitions`
+      return state.refuse(end, request, channelRefusal('precondition', 'PRECONDITION_FAILED', text))
     }
     const streams = partitionsOf(exchange, op.routingKey).map(({ name }) => name)
     if (streams.every((name) => check('queue', name) === undefined))

@@ -7,18 +7,15 @@ import type { Refusal } from '../../shared/errors.ts'
 import type { FieldEntry, FieldTable } from '../../shared/message/value.ts'
 import { boolField, longField, textField } from '../../shared/message/value.ts'
 import { lineBreak } from '../../shared/topology/line-breaks.ts'
+import type { Partitioning } from '../../shared/topology/super-streams.ts'
 
 /** The requests that create or delete a super stream. All go to the registry's shard, one by one. */
 export type SuperStreamRequest = OpOf<
   'exchangeDeclare' | 'exchangeDelete' | 'queueDeclare' | 'queueDelete' | 'queueBind'
 >
 
-export interface SuperStream {
+export interface SuperStream extends Partitioning {
   readonly name: string
-  /** The names of the streams. */
-  readonly partitions: readonly string[]
-  /** One for each partition. */
-  readonly bindingKeys: readonly string[]
   /** Those of each partition's queue. */
   readonly arguments: FieldTable
 }
@@ -68,6 +65,7 @@ export function missingPermission(answer: Answer<'checkAccess'>): Refusal | unde
   return answer.error ?? answer.refused.find((each) => each?.reason === 'access') ?? undefined
 }
 
+/** Each can be repeated. `isUnfinished` relies on their order. */
 export function requestsToCreate(connection: number, wanted: SuperStream): SuperStreamRequest[] {
   const flags = { connection, passive: false, durable: true, autoDelete: false } as const
   const requests: SuperStreamRequest[] = [

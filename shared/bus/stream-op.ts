@@ -3,6 +3,8 @@
 // subscriptions, the gateway reads the stream's files itself, and the shard only says how far they
 // are complete.
 
+import type { Partitioning } from '../topology/super-streams.ts'
+
 /** How far a stream is on disk: see StreamEnd in shared/stream/chunk.ts. */
 export interface WireStreamEnd {
   readonly base: number
@@ -96,4 +98,6 @@ export type StreamOp =
       readonly connection: number
       readonly name: string
       readonly routingKey: string | undefined
+      /** What a client is about to create. If only a beginning of that exists, the refusal has the reason `precondition`. */
+      readonly wanted?: Partitioning
     }

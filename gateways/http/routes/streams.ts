@@ -3,6 +3,7 @@
 import type { FastifyInstance } from 'fastify'
 import { registryShard } from '../../../shared/placement.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
+import { isUnfinished } from '../../../shared/topology/super-streams.ts'
 import type { SuperStream, SuperStreamRequest } from '../../bus/stream-declarations.ts'
 import {
   hasLineBreak,
@@ -33,7 +34,7 @@ export function addStreamRoutes(server: FastifyInstance, api: Api): void {
       const partitionsMax = integer(api.host.settings, 'stream.max_super_stream_partitions')
       const wanted = superStreamFrom(name, bodyOf(request), partitionsMax)
       await checkPermitted(session, name, wanted.partitions)
-      checkIsNew(vhost, wanted)
+      const isNew = checkNames(vhost, wanted)
       const succeeded: SuperStreamRequest[] = []
       try {
         for (const step of requestsToCreate(session.bus.slot, wanted)) {
@@ -41,7 +42,8 @@ export function addStreamRoutes(server: FastifyInstance, api: Api): void {
           succeeded.push(step)
         }
       } catch (error) {
-        await run(session, requestsToUndo(succeeded)).catch(() => undefined)
+        // The streams of an earlier attempt may have messages by now.
+        if (isNew) await run(session, requestsToUndo(succeeded)).catch(() => undefined)
         throw error
       }
       return answerDone(reply)
@@ -111,12 +113,17 @@ async function checkPermitted(
   if (refusal !== undefined) throw refusedError(refusal)
 }
 
-function checkIsNew({ exchanges, queues }: VhostRecord, { name, partitions }: SuperStream): void {
+/** Throws if a name is in use. Returns false if that is only by an earlier attempt which was cut short. */
+function checkNames({ exchanges, queues }: VhostRecord, wanted: SuperStream): boolean {
+  const { name, partitions } = wanted
   if (new Set(partitions).size < partitions.length) throw badRequest('binding-keys has a key twice')
   if (hasLineBreak({ name, partitions })) throw badRequest('a name has a line break')
-  if (exchanges.has(name)) throw badRequest(`there is an exchange '${name}' already`)
+  const exchange = exchanges.get(name)
+  if (exchange !== undefined && isUnfinished(exchange, wanted)) return false
+  if (exchange !== undefined) throw badRequest(`there is an exchange '${name}' already`)
   const taken = partitions.find((partition) => queues.has(partition))
   if (taken !== undefined) throw badRequest(`there is a queue '${taken}' already`)
+  return true
 }
 
 /** Sends one request after the other. Throws an ApiError for the first that is refused. */

@@ -2,7 +2,7 @@
 
 import type { Refusal } from '../../../shared/errors.ts'
 import { registryShard } from '../../../shared/placement.ts'
-import type { SuperStreamRequest } from '../../bus/stream-declarations.ts'
+import type { SuperStream, SuperStreamRequest } from '../../bus/stream-declarations.ts'
 import {
   hasLineBreak,
   missingPermission,
@@ -102,19 +102,17 @@ export class SuperStreams {
       new Set(partitions).size !== partitions.length ||
       partitions.some((partition) => partition === '' || partition.startsWith('amq.'))
     if (wrong) return answer(Code.preconditionFailed)
-    const onNamesChecked = (code: number): void => {
+    const wanted = { name, partitions, bindingKeys, arguments: args }
+    const onNamesChecked = (code: number, isUnfinished = false): void => {
       if (code !== Code.ok) return answer(code)
-      const { slot } = client.bus
-      const wanted = { name, partitions, bindingKeys, arguments: args }
-      const requests = requestsToCreate(slot, wanted)
+      const requests = requestsToCreate(client.bus.slot, wanted)
       this.run(requests, 0, (error, succeeded) => {
-        if (error === undefined) return answer(Code.ok)
+        // The streams of an earlier attempt may have messages by now.
+        if (error === undefined || isUnfinished) return answer(codeOf(error))
         this.run(requestsToUndo(requests.slice(0, succeeded)), 0, () => answer(codeOf(error)))
       })
     }
-    this.ifPermitted(name, partitions, answer, () =>
-      this.checkNames(name, partitions, onNamesChecked),
-    )
+    this.ifPermitted(name, partitions, answer, () => this.checkNames(wanted, onNamesChecked))
   }
 
   private ifPermitted(
@@ -131,16 +129,16 @@ export class SuperStreams {
     })
   }
 
-  /** Calls `next` with ok if neither such an exchange nor such a stream exists. */
+  /** Calls `next` with ok if neither such an exchange nor such a stream exists, or if an earlier attempt was cut short. */
   private checkNames(
-    name: string,
-    partitions: readonly string[],
-    next: (code: number) => void,
+    { name, partitions, bindingKeys }: SuperStream,
+    next: (code: number, isUnfinished?: boolean) => void,
   ): void {
     const { bus } = this.client
     const op = { op: 'superStream', connection: bus.slot, name, routingKey: undefined } as const
-    bus.request(registryShard, op, ({ error }) => {
+    bus.request(registryShard, { ...op, wanted: { partitions, bindingKeys } }, ({ error }) => {
       if (error === undefined) return next(Code.streamExists)
+      if (error.reason === 'precondition') return next(Code.ok, true)
       if (codeOf(error) !== Code.noStream) return next(codeOf(error))
       bus.request(
         registryShard,
