@@ -90,7 +90,8 @@ export class SimLeader extends Process {
     const facts = { salt: 1, stoppedCleanly }
     this.starts = shardStarts(
       config,
-      createArena(arenaBytes),
+      // Each link, shard and read keeps a slab open, and gateways may not take the spare ones.
+      createArena(2 * arenaBytes),
       createNodeWords(),
       port1,
       facts,
