@@ -32,7 +32,10 @@ test.skipIf(!CLUSTER_LONG)(
     const cluster = new TestCluster()
     const load = new Load(cluster, 20)
     onTestFinished(() => load.stop().then(() => cluster.remove()))
-    await cluster.plan()
+    const withHeaders = ['', 'mqtt.', 'stomp.', 'stream.'].map(
+      (each) => `${each}proxy_protocol=true`,
+    )
+    await cluster.plan({ settings: ['trusted_proxies.1=127.0.0.1', ...withHeaders] })
     await cluster.start()
     const nodes = await cluster.healthy()
     const proxy = new TestNode('haproxy', '127.0.0.1', { ...nodes[0].ports }, '')
@@ -42,6 +45,7 @@ test.skipIf(!CLUSTER_LONG)(
     const haproxy = spawn('haproxy', ['-db', '-n', '100', '-f', file], { stdio: 'inherit' })
     onTestFinished(() => void haproxy.kill())
 
+    load.proxy = proxy
     await load.start([proxy])
     for (const node of nodes) {
       expect(await node.end('SIGTERM')).toBe(0)

@@ -61,6 +61,8 @@ export class Load {
   transient = 0
   /** Messages that were in a queue twice, because a node sent them again to a new leader. */
   duplicates = 0
+  /** The way to the nodes, if they take no clients directly. */
+  proxy: TestNode | undefined
   private readonly cluster: TestCluster
   private readonly pauseMs: number
   /** For each client, when it began the last thing that the broker has answered. */
@@ -256,7 +258,10 @@ export class Load {
   private async withChannel<T>(work: (channel: ConfirmChannel) => Promise<T>): Promise<T> {
     const [result] = await this.cluster.until('a channel does its work', () =>
       this.attempt(async (life) => {
-        const connection = await connectAmqp((this.cluster.nodes[1] as TestNode).url, life)
+        const connection = await connectAmqp(
+          (this.proxy ?? (this.cluster.nodes[1] as TestNode)).url,
+          life,
+        )
         const channel = await connection.createConfirmChannel()
         return [await work(channel)] as const
       }),
