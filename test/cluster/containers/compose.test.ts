@@ -20,12 +20,15 @@ test.runIf(isSetUp)(
       name.slice(-3),
       { ports: Object.values(clientPorts).map((port) => `${host}:${port}:${port}`) },
     ])
-    writeFileSync(`${folder}/docker-compose.yml`, documented('Docker Compose', 'yaml'))
+    writeFileSync(
+      `${folder}/docker-compose.yml`,
+      documented('Docker Compose', 'yaml').replace('_USER: admin', '_USER: guest'),
+    )
     writeFileSync(
       `${folder}/docker-compose.override.yml`,
       JSON.stringify({ services: Object.fromEntries(services) }),
     )
-    writeFileSync(`${folder}/.env`, `CLUSTER_SECRET=${secret}\n`)
+    writeFileSync(`${folder}/.env`, `CLUSTER_SECRET=${secret}\nADMIN_PASSWORD=guest\n`)
     const compose = (command: string): Promise<string> =>
       shell(`cd ${folder} && DOCKER_HOST=${socket} docker-compose --project-name test ${command}`)
     const podman = spawn('podman', ['system', 'service', '--time', '0', socket], {
