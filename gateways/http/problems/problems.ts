@@ -11,6 +11,8 @@ import {
 import { findDifferingNodes, findUnfitNodes } from './cluster-nodes.ts'
 import { findDeadLetterCircles } from './dead-letter-circles.ts'
 import { findFillingDisk } from './disk-space.ts'
+import { findDroppedDeadLetters, findDroppedDelayedMessages } from './dropped-messages.ts'
+import { findEndlessRedeliveries } from './endless-redeliveries.ts'
 import { findFailedLinks } from './failed-links.ts'
 import { findFullQueues } from './full-queues.ts'
 import { findGrowingQueues } from './growing-queues.ts'
@@ -38,6 +40,9 @@ const kinds: readonly ProblemKind[] = [
   findFailedLinks,
   findUnknownUpstreams,
   findThrottledLogins,
+  findDroppedDeadLetters,
+  findDroppedDelayedMessages,
+  findEndlessRedeliveries,
   findStuckConsumers,
   findFullQueues,
   findUnconsumedQueues,

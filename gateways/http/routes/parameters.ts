@@ -17,6 +17,7 @@ import { answerDone, answerPut, bodyOf, listFor, paramsOf } from '../api.ts'
 import { badRequest, notAuthorised, notFound } from '../api-error.ts'
 import { requireFields } from '../body-fields.ts'
 import { checkLinkLogins } from '../link-access.ts'
+import { checkPoliciesOfUpstream } from '../policy-access.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
@@ -108,6 +109,8 @@ export async function setParameter(
   }
   const unchecked = logins.filter(({ key }) => key === undefined || key !== checkedKey)
   await checkLinkLogins(api, user, unchecked)
+  if (component.startsWith('federation-upstream'))
+    checkPoliciesOfUpstream(api, user, api.openVhostOf(request), name)
   // Imports are not checked so: a broker has to take its own export, whatever has become of the queues.
   const loss = shovel && failuresProblem(shovel, api.topology.vhosts)
   if (loss !== undefined) throw badRequest(`Validation failed\n\n${loss}\n`)
