@@ -17,10 +17,10 @@ import { answerDone, answerPut, bodyOf, listFor, paramsOf } from '../api.ts'
 import { badRequest, notAuthorised, notFound } from '../api-error.ts'
 import { requireFields } from '../body-fields.ts'
 import { checkLinkLogins } from '../link-access.ts'
-import { checkPoliciesOfUpstream } from '../policy-access.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
+import { checkPoliciesOfUpstream } from '../policy-access.ts'
 
 interface Parameter extends Json {
   readonly vhost: string
