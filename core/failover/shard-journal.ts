@@ -444,8 +444,10 @@ export class ShardJournal {
 
   /** As in the record `settle`, the id of a delivery that was not kept becomes one that means nothing. */
   private withLeadersIds(op: ControlOp): ControlOp {
-    if (op.op !== 'modify' && op.op !== 'transfer') return op
+    if (op.op !== 'modify' && op.op !== 'transfer' && op.op !== 'sync') return op
     const base = this.open.channels.get(op.channel)?.deliveryBase ?? 0
+    if (op.op === 'sync')
+      return op.leaving ? { ...op, leaving: op.leaving.map((id) => (id - base) | 0) } : op
     if (op.op === 'modify') return { ...op, delivery: (op.delivery - base) | 0 }
     return { ...op, deliveryId: (op.deliveryId - base) | 0 }
   }

@@ -56,7 +56,7 @@ import { Recovery } from './recovery.ts'
 import type { ReplyQueues } from './reply-queues.ts'
 import { isReplyName, replyTarget } from './reply-queues.ts'
 import type { RequestParts } from './request-parts.ts'
-import { modify, setPrefetch } from './settlement.ts'
+import { forgetIds, modify, setPrefetch } from './settlement.ts'
 import { isStreamOp } from './stream-clients.ts'
 import { Takeover } from './takeover.ts'
 import { applyEffect } from './topology-effects.ts'
@@ -324,8 +324,12 @@ export class RequestHandler {
   }
 
   private onSync(end: GatewayEnd, request: RequestId<'sync'>, op: Op<'sync'>): void {
-    if (op.atOnce) this.state.reply(end, request, {})
-    else this.state.commitWaits.add(() => this.state.reply(end, request, {}))
+    const { state } = this
+    const reply = (): void =>
+      state.reply<'sync'>(end, request, op.leaving ? { hasForgotten: true } : {})
+    const hadIds = forgetIds(state, end, op)
+    if (op.atOnce && !hadIds) reply()
+    else state.commitWaits.add(reply)
   }
 
   onPeer(peer: PeerLink, type: number, request: number, payload: Uint8Array): void {

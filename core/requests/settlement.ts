@@ -4,6 +4,7 @@ import type { ControlOp } from '../../shared/bus/control.ts'
 import { entryWords, extentsMax, extentWords, Outcome } from '../../shared/bus/wire.ts'
 import { publishFlagsOf } from '../message/publish-flags.ts'
 import { Block, Consumer } from '../queue/consumer.ts'
+import { MessageQueue } from '../queue/message-queue.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { GatewayEnd, ShardChannel } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
@@ -43,6 +44,21 @@ export function modify(state: ShardState, end: GatewayEnd, op: Op<'modify'>): vo
   const position = unacked.positions[slot] as number
   unacked.rows[slot] = queue?.annotate?.(row, position, op.headers) ?? row
   settleSlot(state, channel, slot, op.outcome)
+}
+
+/** Has the queues forget the ids of the deliveries that are `leaving`. Returns whether any of them deduplicates. */
+export function forgetIds(state: ShardState, end: GatewayEnd, op: Op<'sync'>): boolean {
+  const unacked = end.channels[op.channel]?.unacked
+  let hadIds = false
+  for (const id of op.leaving ?? []) {
+    const slot = unacked?.slotOf(id) ?? -1
+    if (unacked === undefined || slot < 0) continue
+    const queue = state.holders.get(unacked.holders[slot] as number)?.queue
+    const ids = queue instanceof MessageQueue && !queue.deleted ? queue.messages.ids : undefined
+    ids?.gone(unacked.positions[slot] as number)
+    hadIds ||= ids !== undefined
+  }
+  return hadIds
 }
 
 export function setPrefetch(end: GatewayEnd, op: Op<'setPrefetch'>): void {

@@ -275,9 +275,15 @@ export type ControlOp =
   | { readonly op: 'setPrefetch'; readonly consumer: number; readonly prefetch: number }
   /**
    * [owner] Reply when what the channel has settled there is as durable as its messages were. With `atOnce`, the
-   * reply only shows that the shard has read so far.
+   * reply only shows that the shard has read so far. `leaving` are deliveries that a commit will settle for good. Their
+   * queues forget their ids for deduplication now, and the reply waits until that is durable.
    */
-  | { readonly op: 'sync'; readonly channel: number; readonly atOnce?: boolean }
+  | {
+      readonly op: 'sync'
+      readonly channel: number
+      readonly atOnce?: boolean
+      readonly leaving?: readonly number[]
+    }
   /** [owner] Moves an unsettled delivery to a queue of the same shard, in one commit. May be repeated. */
   | {
       readonly op: 'transfer'

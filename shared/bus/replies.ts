@@ -75,7 +75,8 @@ export interface Replies {
   readonly findClients: { readonly isOpen: readonly boolean[] }
   /** For each question why the user may not, or null where the user may. */
   readonly checkAccess: { readonly refused: readonly (Refusal | null)[] }
-  readonly sync: Done
+  /** `hasForgotten` answers `leaving`. In a cluster, a leader of an earlier build does not know that. */
+  readonly sync: { readonly hasForgotten?: true }
   /** `moved` is false if the log has no room now. `ready` messages wait in the target queue. */
   readonly transfer: { readonly moved: boolean; readonly ready: number }
   readonly bindSubscription: Done

@@ -162,19 +162,25 @@ describeBrokers('transactions', (use) => {
     })
   })
 
-  itOnWarren('gives a delivery back if the commit that was to move it fails', async () => {
-    const { raw, queue, watcher } = await begin()
-    const full = use().name('full')
-    await watcher.assertQueue(full, { maxLength: 0, arguments: { 'x-overflow': 'reject-publish' } })
-    raw.publish(1, { routingKey: queue, body: 'a' })
-    await raw.call(1, 'tx.commit')
-    await get(raw, queue)
-    raw.send(1, 'basic.ack', { deliveryTag: 1 })
-    raw.publish(1, { routingKey: full, body: 'a' })
-    expect((await raw.call(1, 'tx.commit')).name).toBe('channel.close')
-    await eventually('it is back', async () => (await watcher.checkQueue(queue)).messageCount > 0)
-    expect(await drain(watcher, queue)).toEqual(['a'])
-  })
+  itOnWarren.each([{}, { 'x-deduplication-header': 'id' }])(
+    'gives a delivery back if the commit that was to move it fails (%o)',
+    async (headers) => {
+      const { raw, queue, watcher } = await begin()
+      const full = use().name('full')
+      await watcher.assertQueue(full, {
+        maxLength: 0,
+        arguments: { 'x-overflow': 'reject-publish' },
+      })
+      raw.publish(1, { routingKey: queue, body: 'a' })
+      await raw.call(1, 'tx.commit')
+      await get(raw, queue)
+      raw.send(1, 'basic.ack', { deliveryTag: 1 })
+      raw.publish(1, { routingKey: full, body: 'a', properties: { headers } })
+      expect((await raw.call(1, 'tx.commit')).name).toBe('channel.close')
+      await eventually('it is back', async () => (await watcher.checkQueue(queue)).messageCount > 0)
+      expect(await drain(watcher, queue)).toEqual(['a'])
+    },
+  )
 
   itOnWarren('does not take a message for a duplicate of the one that it replaces', async () => {
     const { raw, watcher } = await begin()

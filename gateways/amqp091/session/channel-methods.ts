@@ -92,13 +92,35 @@ function selectTransactions(channel: Channel): PeerError | undefined {
 
 /** Acknowledgements follow when the messages are safe, so a commit that is cut short loses nothing. */
 function commit(channel: Channel): PeerError | undefined {
-  const { client, transaction } = channel
+  const { transaction } = channel
   if (transaction === undefined) return notTransactional()
+  if (!transaction.published) settleDeferred(channel, transaction)
+  forgetIdsThenCommit(channel, transaction, transaction.hasIds ? transaction.leaving() : [])
+  return undefined
+}
+
+/** A message that is published again would be dropped as a duplicate while its queue knows the id of the original. */
+function forgetIdsThenCommit(
+  channel: Channel,
+  transaction: Transaction,
+  [first, ...others]: ReturnType<Transaction['leaving']>,
+): void {
+  if (first === undefined) return commitMessages(channel, transaction)
+  const [shard, leaving] = first
+  const op = { op: 'sync', channel: channel.bus.slot, atOnce: true, leaving } as const
+  channel.request(shard, op, (answer) => {
+    if (answer.error !== undefined) return failMethod(channel, 'tx.commit', answer.error)
+    // The leader of a cluster may be of a build that forgets an id only with its message.
+    if (answer.hasForgotten !== true) settleDeferred(channel, transaction)
+    forgetIdsThenCommit(channel, transaction, others)
+  })
+}
+
+function commitMessages(channel: Channel, transaction: Transaction): void {
+  const { client } = channel
   const answer = (): void => {
     if (channel.open) client.send(channel.number, { kind: 'tx.commit-ok' })
   }
-  // A message that is published again would be dropped as a duplicate while its queue still holds the original.
-  if (!transaction.published || transaction.hasIds) settleDeferred(channel, transaction)
   endTransaction(channel, transaction, 'txCommit', () => {
     const { bus } = channel
     if (transaction.hasDeferred()) {
@@ -106,7 +128,6 @@ function commit(channel: Channel): PeerError | undefined {
       channel.request(bus.link?.shard ?? 0, { op: 'fence', channel: bus.slot }, answer)
     } else client.bus.whenSent(answer)
   })
-  return undefined
 }
 
 /** A rollback sorts all unacknowledged tags, and one read can hold thousands of rollbacks. */

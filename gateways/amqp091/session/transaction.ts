@@ -1,6 +1,7 @@
 // The part of a transaction that the gateway keeps: acknowledgements that wait for the commit. Its
 // messages wait on the shard that they were sent to.
 
+import { isRequeue } from '../../../shared/bus/wire.ts'
 import { findField } from '../../../shared/message/field-table.ts'
 import type { PropertyScan } from '../../../shared/message/properties.ts'
 import { deduplicationHeader } from '../../../shared/message/properties.ts'
@@ -45,6 +46,13 @@ export class Transaction {
 
   deferredCount(): number {
     return this.deferred.length
+  }
+
+  /** The ids of the deliveries that leave their queues at the commit, by shard. */
+  leaving(): (readonly [shard: number, deliveryIds: number[]])[] {
+    const items = this.deferred.filter(({ outcome }) => !isRequeue(outcome))
+    const byShard = Map.groupBy(items, ({ shard }) => shard)
+    return [...byShard].map(([shard, some]) => [shard, some.map(({ deliveryId }) => deliveryId)])
   }
 
   /** At a commit: gives each acknowledgement to `settle` and forgets it. */
