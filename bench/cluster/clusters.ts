@@ -62,6 +62,8 @@ export async function startWarrenCluster(
         `mqtt.listeners.tcp.local=127.0.0.1:${mqttPort}`,
         `stream.listeners.tcp.local=127.0.0.1:${streamPort}`,
         ...unused.map(({ key }) => `${key}=none`),
+        // Another build may not know this key.
+        ...(checkout ? [] : ['mqtt.retained_message_store.max_messages=infinity']),
         ...more,
       ]
       const killNats = (): void => void signalNatsServer(natsFolder(folder), 'SIGKILL')

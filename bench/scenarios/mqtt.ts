@@ -63,7 +63,9 @@ export const mqttScenarios: readonly Scenario[] = [
       metric('exact', 'MQTT look-ups of one of 1 million retained messages', 'rounds/s'),
       metric('group', 'MQTT retained messages by wildcard, 1000 of 1 million', 'msg/s'),
     ],
-    variants: alone,
+    variants: [
+      { label: 'Warren', args: ['--set', 'mqtt.retained_message_store.max_messages=infinity'] },
+    ],
     once: true,
     run: async ({ load, quick }) => {
       const messages = quick ? 50_000 : 1_000_000
