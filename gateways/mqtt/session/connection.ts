@@ -31,7 +31,7 @@ import { Login, ownerOf } from './login.ts'
 import { Outbound } from './outbound.ts'
 import { ReceivedIds } from './received-ids.ts'
 import { RetainedFeed } from './retained-feed.ts'
-import { saveForLater } from './session-leave.ts'
+import { leaveSession, saveForLater } from './session-leave.ts'
 import type { ReleasedMessage, SentRetained, SessionRecord } from './session-record.ts'
 import { forEver } from './session-record.ts'
 import type { SessionRows } from './session-rows.ts'
@@ -679,38 +679,11 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     parts.subscribing.close()
     parts.outbound.close(isOver)
     if (!isOver) saveForLater(client, thread.sessionEnds, parts, record)
-    const leave = (): void => thread.retries.untilDone(() => this.leave(parts, record))
+    const session = { ...parts, record, isResumed: this.isResumed }
+    const leave = (): void => leaveSession(client, thread, session, () => this.closeBus())
     if (publishesWill && this.will !== undefined) return this.will.release(leave)
     this.will?.discard()
     leave()
-  }
-
-  /** False means that acknowledgements to the queues have found no room yet. */
-  private leave(parts: Parts, record: SessionRecord): boolean {
-    const { client, thread } = this
-    if (client.bus.closed) return true
-    if (!client.bus.retry()) return false
-    const close = (): void => this.closeBus()
-    if (client.durable) {
-      // The gateway may stop during the wait.
-      thread.store.send()
-      parts.inbound.afterConfirms(thread.retries, close)
-    } else this.endSession(parts, record, close)
-    return true
-  }
-
-  /**
-   * Ends the session. It may have rows on disk: a client can decide in its CONNECT or DISCONNECT
-   * that a session which was to stay ends after all.
-   */
-  private endSession(parts: Parts, record: SessionRecord, done: () => void): void {
-    const { bus, subscriptions } = this.client
-    const left = [...subscriptions.byName.values()]
-    const leave = (): void => this.thread.sharedQueues.deleteAbandoned(bus, left, done)
-    parts.subscribing.cancelAllShared(() => {
-      if (record.expirySeconds === 0 && !this.isResumed) return leave()
-      this.thread.sessionEnds.end(bus, ownerOf(this.client), record, leave)
-    })
   }
 
   private enter(phase: Phase): void {
