@@ -1,6 +1,6 @@
 // Captures a data directory while nobody writes to it, quickly and without copying messages. Their files are
 // only appended to, so it is enough to open them and note where they end: an open file stays readable after the
-// broker has deleted it. Only the metadata, which is changed in place, is read into memory.
+// broker has deleted it. Only the metadata and the marks, which are changed in place, are read into memory.
 
 import { closeSync, openSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -58,9 +58,9 @@ export class Snapshot {
     this.opened.push(fd)
     const size = this.logBytes.get(full) ?? stats.size
     const pieces = isStreamEnd ? withZeros(fd, zerosFrom(fd, size), size) : readPieces(fd, size)
-    const changesInPlace = [metadataFolder, keyValueFolder].some(
-      (of) => of(dataDir) === dirname(full),
-    )
+    const changesInPlace =
+      path.includes('-begun') ||
+      [metadataFolder, keyValueFolder].some((of) => of(dataDir) === dirname(full))
     this.files.push({ path, size, pieces: changesInPlace ? [...pieces] : pieces })
   }
 }

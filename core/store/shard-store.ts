@@ -98,6 +98,7 @@ export class ShardStore implements ShardStorage {
       readSlabs: memory.readSlabs,
       messages: memory.messages,
       reclaimer: memory.reclaimer,
+      onMissing: (name) => this.reportMissing(name),
       onLost: (queue, messages) =>
         onReport('error', 'messages could not be read back: they are lost', {
           code: 'data_damaged',
@@ -160,12 +161,7 @@ export class ShardStore implements ShardStorage {
     log.start({ ...end, generation: Math.max(end.generation, last + 2) }, replay.isTracked, named)
     for (const name of needlesslyMarked(listing, replay))
       disk.remove(join(segmentFolder(folder), name + settledMarkSuffix))
-    for (const name of missingSegments(listing, replay)) {
-      this.parts.onReport('error', 'a segment is missing: its messages are lost', {
-        code: 'data_missing',
-        name,
-      })
-    }
+    for (const name of missingSegments(listing, replay)) this.reportMissing(name)
     this.report(memory.shard, end, replay, messages)
   }
 
@@ -180,6 +176,11 @@ export class ShardStore implements ShardStorage {
       onReport('warn', text, { folder, cause: (error as Error).message })
       return undefined
     }
+  }
+
+  private reportMissing(name: string): void {
+    const fields = { code: 'data_missing', name } as const
+    this.parts.onReport('error', 'a segment is missing: its messages are lost', fields)
   }
 
   private recoverStreams({ streams }: WalLog): void {
@@ -373,5 +374,6 @@ const damageTexts = {
   'torn tail': 'the log ended in a write that was not finished: cut there',
   damaged: 'a part of the log is damaged: it was left out',
   missing: 'a part of the log is missing',
+  'last gone': 'the newest file of the log is gone, and what was only in it',
   gone: 'the log of this shard is gone, and what was only in it',
 } as const

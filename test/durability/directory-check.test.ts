@@ -165,7 +165,9 @@ test.each([
   renameSync(path, aside)
   const { code, output } = await check()
   renameSync(aside, path)
-  expect(output).toContain("PROBLEM: stream 'log' in vhost '/': its messages are gone\n")
+  expect(output).toContain(
+    "PROBLEM: stream 'log' in vhost '/': its messages are gone (data_missing)\n",
+  )
   expect(code).toBe(1)
 })
 

@@ -44,7 +44,7 @@ export function shardFolder(dataDir: string, shard: number): string {
 }
 
 /**
- * An empty file that exists since the shard's log was first synced. It is beside the shard's
+ * A file that exists since the shard's log was first synced, and names its newest file. It is beside the shard's
  * folder, so if the folder gets lost, the next start notices.
  */
 export function logMark(shardFolder: string): string {
@@ -78,14 +78,14 @@ export function streamFolder(shardFolder: string, queue: number): string {
 }
 
 /**
- * A folder with an empty file for each stream of the shard that has messages. If the stream's own
+ * A folder with a mark for each stream of the shard that has messages. If the stream's own
  * files get lost, the next start notices.
  */
 export function streamMarksFolder(shardFolder: string): string {
   return join(shardFolder, 'streams-begun')
 }
 
-/** An empty file that exists since the stream was first synced. */
+/** A file that exists since the stream was first synced, and names its first and last segment. */
 export function streamMark(shardFolder: string, queue: number): string {
   return join(streamMarksFolder(shardFolder), String(queue))
 }

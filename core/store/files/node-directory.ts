@@ -3,6 +3,7 @@
 //   node.json    format of the folder, number of shards, version that made it
 //   lock*        see directory-lock.ts
 //   clean-stop   there only between an orderly stop and the next start
+//   *-begun      say that a file or folder was there, so that its loss is noticed
 //   metadata/    the registry's tables
 //   shard-<n>/   messages of shard n
 //   scratch/     removed files whose space is not free yet
@@ -124,7 +125,7 @@ export function readFacts(path: string): NodeFacts | undefined {
     const left = readdirSync(path).filter((name) => name === 'metadata' || isShard(name))
     if (left.length === 0) return undefined
     throw new DataDirectoryError(
-      `${path} holds ${left.join(', ')} but no node.json: part of the data directory is missing`,
+      `${path} holds ${left.join(', ')} but no node.json: part of the data directory is missing (data_missing)`,
     )
   }
   const facts = parseFacts(readFileSync(file, 'utf8'))
@@ -136,9 +137,13 @@ export function readFacts(path: string): NodeFacts | undefined {
     )
   }
   const tables = join(metadataFolder(path), 'data.mdb')
-  if (!existsSync(tables) && readdirSync(path).some(isShard)) {
-    throw new DataDirectoryError(`${tables} is missing, though messages are there`)
-  }
+  if (existsSync(tables)) return facts
+  if (readdirSync(path).some(isShard))
+    throw new DataDirectoryError(`${tables} is missing, though messages are there (data_missing)`)
+  if (existsSync(join(path, 'metadata-begun')))
+    throw new DataDirectoryError(
+      `${tables} is missing, and with it all that is declared (data_missing)`,
+    )
   return facts
 }
 

@@ -8,6 +8,7 @@ import { Doorbell } from '../../../shared/bus/doorbell.ts'
 import { NodeWord } from '../../../shared/bus/link.ts'
 import type { CollectMail, PauseMail, ThreadReport } from '../../../shared/bus/mail.ts'
 import { collectForMemoryAlarm } from '../../../shared/garbage.ts'
+import { nodeDisk } from '../files/disk.ts'
 import { keyValueFolder, metadataFolder } from '../files/layout.ts'
 import type { Preloading, RowLog } from '../files/thread-storage.ts'
 import { openThreadStorage } from '../files/thread-storage.ts'
@@ -25,6 +26,7 @@ import type {
 import { changesPerPart } from './metadata-mail.ts'
 import { PackedChanges } from './packed-changes.ts'
 import { PreloadedRows } from './preloaded-rows.ts'
+import { markTableFiles, missingTableFiles } from './table-marks.ts'
 
 /**
  * Messages of errors that mean that the disk refuses writes for now. A quota, or a limit of the
@@ -73,6 +75,8 @@ let refusals = 0
  * reported as stored.
  */
 let failed = false
+/** The files that were removed while this thread had them open. */
+const removed: Set<string> = new Set()
 const metadata = openMetadata()
 if (metadata !== undefined) serve(metadata)
 
@@ -109,7 +113,12 @@ function openMetadata(): KeptMetadata | undefined {
 }
 
 function load(): KeptMetadata {
+  for (const { path, holds, mark } of replicated ? [] : missingTableFiles(dataDir)) {
+    reportMissing(`a file is missing, and with it ${holds}`, path)
+    nodeDisk.remove(mark)
+  }
   const opened = replicated ?? new Metadata(dataDir)
+  watchFiles()
   const changes = new PackedChanges()
   // Shard 0 applies the first changes while the next ones are read.
   const { lastId, renewed, provisioned, damaged, dangling } = opened.load((packed) => {
@@ -125,6 +134,20 @@ function load(): KeptMetadata {
   }
   tell({ report: 'loaded', changes: changes.take(), lastId, renewed, provisioned })
   return opened
+}
+
+function watchFiles(): void {
+  if (cluster !== undefined) return
+  markTableFiles(dataDir)
+  for (const { path, holds } of missingTableFiles(dataDir)) {
+    if (!removed.has(path))
+      reportMissing(`a file was removed: the next start will lack ${holds}`, path)
+    removed.add(path)
+  }
+}
+
+function reportMissing(msg: string, path: string): void {
+  report({ report: 'log', level: 'error', msg, fields: { code: 'data_missing', path } })
 }
 
 function tell(what: MetadataReport): void {
@@ -172,6 +195,7 @@ function serve(opened: KeptMetadata): void {
 
 function shrink(hasBegun = false): void {
   if (failed) return
+  if (!hasBegun) watchFiles()
   let waitMs = shrinkMs
   const onError = (error: unknown): void => {
     waitMs = shrinkAfterErrorMs
@@ -204,7 +228,9 @@ function work(opened: KeptMetadata): void {
     refusals++
     tell({ report: 'refused' })
   }
+  const wasOpen = keyValues.isOpen
   const keyedWorks = attempt(keyValueFolder(dataDir), () => keyValueQueue.work())
+  if (keyValues.isOpen && !wasOpen) watchFiles()
   if (refused && tablesWork && keyedWorks) onSpace()
 }
 

@@ -16,6 +16,7 @@ import { readJournal } from '../metadata/metadata-journal.ts'
 import type { StoredQueue } from '../metadata/restoration.ts'
 import { anyShard, restore } from '../metadata/restoration.ts'
 import { applyBatches } from '../metadata/row-batch.ts'
+import { missingTableFiles } from '../metadata/table-marks.ts'
 
 /** Exit codes of the command. */
 export const CheckResult = {
@@ -31,8 +32,10 @@ export type CheckResult = (typeof CheckResult)[keyof typeof CheckResult]
 export interface Findings {
   /** Reports something that is in order. */
   note(text: string): void
-  /** Reports something that is damaged or missing. */
+  /** Reports something that is damaged. */
   problem(text: string): void
+  /** Reports a file that is gone. */
+  missing(text: string): void
 }
 
 /** Checks the messages of one shard. `queues` are the durable queues of that shard, by id. */
@@ -56,6 +59,7 @@ export async function checkData(
       problems++
       write(`PROBLEM: ${text}`)
     },
+    missing: (text) => findings.problem(`${text} (data_missing)`),
   }
   const release = await lock(path, findings)
   if (release === undefined) return CheckResult.unchecked
@@ -101,6 +105,8 @@ function checkFacts(path: string, checkShard: ShardChecker, findings: Findings):
     findings.note(
       `${path}: format ${facts.format}, made by Warren ${facts.version}, ${facts.shards} shards, ${stop}`,
     )
+    for (const { path: file, holds } of missingTableFiles(path))
+      findings.missing(`${file} is missing, and with it ${holds}`)
     const queues = checkMetadata(path, findings)
     for (let shard = 0; shard < facts.shards; shard++) {
       const own = [...queues].filter(
@@ -147,7 +153,7 @@ function sayUnknown(path: string, shards: number, findings: Findings): void {
       findings.problem(`${join(path, name)}: there are ${shards} shards, numbered from 0`)
     } else if (
       shard === undefined &&
-      !/^(?:node\.json|clean-stop|metadata|keyed|local-token|lock.*)$/.test(name)
+      !/^(?:node\.json|clean-stop|(metadata|keyed|journal)(-begun)?|local-token|lock.*)$/.test(name)
     ) {
       findings.note(`${join(path, name)}: not a part of the data directory`)
     }

@@ -11,6 +11,7 @@
 //   a missing block that was synced          a block or a file is lost    reported
 //   a first block that is younger than the   the oldest file is lost      reported
 //     oldest one that is still needed
+//   a mark that names a later file           the newest file is lost      reported
 //   no file, though there was a log          all of it is lost            reported
 //   a file that ends within a block          the block is broken          as for a broken block
 //   messages of a queue that doesn't exist   the queue was deleted, but   dropped, reported
@@ -24,9 +25,11 @@
 // off even if they are whole. They may say that a message has left a queue, while the lost block
 // had put it into another one: the message would be gone from both.
 
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { Disk } from '../files/disk.ts'
 import { isNoSpace } from '../files/disk.ts'
+import { logMark } from '../files/layout.ts'
+import { readMark } from '../files/number-mark.ts'
 import { BlockReader } from '../format/block-reader.ts'
 import {
   blockAlign,
@@ -40,11 +43,11 @@ import type { Replay } from './replay.ts'
 
 /** Something that could not be read. */
 export interface Damage {
-  readonly kind: 'torn tail' | 'damaged' | 'missing' | 'gone'
+  readonly kind: 'torn tail' | 'damaged' | 'missing' | 'gone' | 'last gone'
   readonly file: string
   /**
    * Where the damage begins in the file. `size` is its number of bytes; for 'missing' the number of
-   * blocks, and for 'gone' 0.
+   * blocks, and for a file that is gone 0.
    */
   readonly offset: number
   readonly size: number
@@ -151,6 +154,8 @@ export class WalRecovery {
     const { disk, folder } = this.place
     const { files, last } = listWal(disk, folder)
     if (files.length === 0 && hasBegun(disk, folder)) this.note('gone', 1, 0, 0, undefined)
+    const [, newest] = readMark(disk, logMark(dirname(folder))) ?? [0, 0]
+    if (files.length > 0 && newest > last) this.note('last gone', newest, 0, 0, undefined)
     for (const file of files) this.readFile(file, file === files.at(-1))
     this.cut()
     if (this.firstSequence > this.needed) {

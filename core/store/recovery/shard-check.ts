@@ -31,7 +31,7 @@ export function checkShard(
 ): void {
   const disk = nodeDisk
   if (!existsSync(walFolder(folder))) {
-    if (hasBegun(disk, walFolder(folder))) findings.problem(`${basename(folder)}: its log is gone`)
+    if (hasBegun(disk, walFolder(folder))) findings.missing(`${basename(folder)}: its log is gone`)
     else findings.note(`${basename(folder)}: no messages`)
     return
   }
@@ -54,7 +54,7 @@ export function checkShard(
     } else findings.problem(text)
   }
   for (const name of missingSegments(listing, replay)) {
-    findings.problem(`${basename(folder)}: segment ${name} is missing`)
+    findings.missing(`${basename(folder)}: segment ${name} is missing`)
   }
   for (const segment of listing.segments) checkSegment(disk, folder, segment, salt, findings)
   if (replay.incomplete > 0) {
@@ -80,9 +80,11 @@ function sayDamage(folder: string, damage: Damage, findings: Findings): void {
   const place = `${basename(folder)}: log file ${file} at ${offset}`
   // This is not a problem: publishers got no confirm for a write that was not finished.
   if (kind === 'torn tail') findings.note(`${place}: ends in an unfinished write of ${size} bytes`)
-  else if (kind === 'gone') findings.problem(`${basename(folder)}: its log is gone`)
+  else if (kind === 'gone') findings.missing(`${basename(folder)}: its log is gone`)
   else if (kind === 'damaged') findings.problem(`${place}: ${size} bytes are damaged`)
-  else findings.problem(`${place}: ${size} blocks before it are missing`)
+  else if (kind === 'last gone')
+    findings.missing(`${basename(folder)}: log file ${file} is missing`)
+  else findings.missing(`${place}: ${size} blocks before it are missing`)
 }
 
 function sayQueues(

@@ -1,11 +1,19 @@
 // Checks the streams of a shard while no broker uses them, by reading every chunk.
 
 import { existsSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename } from 'node:path'
 import type { Disk } from '../files/disk.ts'
-import { streamMarksFolder, streamsFolder } from '../files/layout.ts'
+import { streamFolder, streamMark, streamMarksFolder, streamsFolder } from '../files/layout.ts'
+import { readMark } from '../files/number-mark.ts'
 import type { StoredQueue } from '../metadata/restoration.ts'
-import { segmentBases, segmentPath } from '../streams/stream-files.ts'
+import { indexPath, segmentBases, segmentPath } from '../streams/stream-files.ts'
+import type { StreamGap } from '../streams/stream-gaps.ts'
+import {
+  describeGap,
+  gapsAtEnds,
+  revivedSegments,
+  unindexedSegments,
+} from '../streams/stream-gaps.ts'
 import { inspectSegment } from '../streams/stream-scan.ts'
 import type { Findings } from './directory-check.ts'
 
@@ -22,13 +30,13 @@ export function checkStreams(
     const queue = queues.get(Number(name))
     if (queue === undefined) {
       findings.note(`${basename(folder)}: stream ${name}, which is gone`)
-    } else if (checkStream(disk, join(parent, name), titleOf(queue), findings) > 0) {
+    } else if (checkStream(disk, folder, queue, findings) > 0) {
       marked.delete(name)
     }
   }
   for (const name of marked) {
     const queue = queues.get(Number(name))
-    if (queue !== undefined) findings.problem(`${titleOf(queue)}: its messages are gone`)
+    if (queue !== undefined) findings.missing(`${titleOf(queue)}: its messages are gone`)
   }
 }
 
@@ -42,13 +50,20 @@ function titleOf({ name, vhost }: StoredQueue): string {
 }
 
 /** Checks one stream. Returns the number of its segments. */
-function checkStream(disk: Disk, folder: string, title: string, findings: Findings): number {
-  const bases = segmentBases(disk, folder)
+function checkStream(disk: Disk, shard: string, queue: StoredQueue, findings: Findings): number {
+  const [folder, title] = [streamFolder(shard, queue.id), titleOf(queue)]
+  const [all, marked] = [segmentBases(disk, folder), readMark(disk, streamMark(shard, queue.id))]
+  const bases = all.slice(revivedSegments(all, marked).length)
+  const sayGap = (gap: StreamGap): void =>
+    findings.missing(`${title}: ${describeGap(gap)} are missing`)
+  for (const gap of gapsAtEnds(bases, marked)) sayGap(gap)
+  for (const base of unindexedSegments(disk, folder))
+    findings.missing(`${title}: ${indexPath(folder, base)} is missing; a start writes it again`)
   let next = bases[0] ?? 0
   let messages = 0
   for (const base of bases) {
     const path = segmentPath(folder, base)
-    if (base !== next) findings.problem(`${title}: messages ${next} to ${base - 1} are missing`)
+    if (base !== next) sayGap({ from: next, to: base })
     const found = inspectSegment(disk, folder, base)
     messages += found.next - base
     next = found.next

@@ -21,7 +21,7 @@ import {
   SegmentDrop,
 } from '../format/log-wire.ts'
 import { RunIndex } from '../format/run-index.ts'
-import { segmentBlockBytes } from '../format/wal-format.ts'
+import { segmentBlockBytes, segmentName } from '../format/wal-format.ts'
 import type { StoredRun } from '../format/wal-queue.ts'
 import { levelKey, WalQueue } from '../format/wal-queue.ts'
 import { ChunkReader } from './chunk-reader.ts'
@@ -82,6 +82,7 @@ export interface SegmentsParts {
   readonly onDead: (generation: number, number: number) => number
   /** Called when the log thread has retired the generations up to this one. */
   readonly onRetired: (generation: number) => void
+  readonly onMissing: (name: string) => void
   /** Called when `missing` messages in [from, from + count) could not be read back. */
   readonly onLost: (queue: WalQueue, from: number, count: number, missing: number) => void
 }
@@ -398,8 +399,14 @@ export class Segments {
       const wasRewritten = size === ReadFailure.missing && run.segment.runs.length === 0
       if (wasRewritten) this.renewRuns(queue)
       else queue.runs.shift()
+      if (size === ReadFailure.missing && !wasRewritten) this.onMissing(run.segment)
     }
     this.end(queue, this.currentRun(queue) === undefined)
+  }
+
+  private onMissing(segment: StoredRun['segment']): void {
+    if (!segment.damaged) this.parts.onMissing(segmentName(segment.generation, segment.number))
+    segment.damaged = true
   }
 
   /** A pass of `readSome` has a list of runs of its own, in which a rewriting replaces nothing. */

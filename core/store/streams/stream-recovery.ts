@@ -3,8 +3,10 @@
 
 import { join } from 'node:path'
 import type { WriteLog } from '../../../shared/log.ts'
+import { fileHeaderBytes } from '../../../shared/stream/chunk.ts'
 import type { PublishingId } from '../../../shared/stream/publishing-id.ts'
 import type { Disk } from '../files/disk.ts'
+import { isNoSpace } from '../files/disk.ts'
 import {
   asideFolder,
   streamFolder,
@@ -12,8 +14,17 @@ import {
   streamMarksFolder,
   streamsFolder,
 } from '../files/layout.ts'
+import { readMark, writeMark } from '../files/number-mark.ts'
 import type { ShardStreams } from './shard-streams.ts'
-import { scanStream } from './stream-scan.ts'
+import { indexPath, removeSegment, segmentBases, segmentPath, sizeOf } from './stream-files.ts'
+import {
+  describeGap,
+  gapsAtEnds,
+  gapsBetween,
+  revivedSegments,
+  unindexedSegments,
+} from './stream-gaps.ts'
+import { completeIndex, scanStream } from './stream-scan.ts'
 
 /**
  * Recovers the streams that `streams` knows. `verify`: test checksums, because the process before
@@ -37,7 +48,21 @@ export function recoverStreams(
   for (const id of streams.ids()) {
     known.add(String(id))
     const path = streamFolder(folder, id)
-    const { end, first, tracking, damage } = scanStream(disk, path, verify, asideFolder(folder))
+    finishRetention(disk, path, streamMark(folder, id))
+    restoreIndexes(disk, path, id, onReport)
+    const { end, first, tracking, damage, segments } = scanStream(
+      disk,
+      path,
+      verify,
+      asideFolder(folder),
+    )
+    reportGaps(
+      disk,
+      folder,
+      id,
+      segments.map(({ base }) => base),
+      onReport,
+    )
     if (damage !== undefined) {
       const { cut, ...where } = damage
       if (cut) {
@@ -69,4 +94,47 @@ export function recoverStreams(
     disk.removeFolder(join(parent, name))
   }
   for (const name of marked) if (!known.has(name)) disk.remove(join(marks, name))
+}
+
+function finishRetention(disk: Disk, folder: string, mark: string): void {
+  const marked = readMark(disk, mark)
+  const revived = revivedSegments(segmentBases(disk, folder), marked)
+  if (marked === undefined || revived.length === 0) return
+  // The last process may have ended before it synced the mark.
+  if (!writeMark(disk, mark, marked, true)) return
+  for (const base of revived) removeSegment(disk, folder, base)
+}
+
+/** Without its index, a segment would seem old enough for any limit of age. */
+function restoreIndexes(disk: Disk, folder: string, stream: number, onReport: WriteLog): void {
+  for (const base of unindexedSegments(disk, folder)) {
+    // A crash may have come between making the two files.
+    if (sizeOf(disk, segmentPath(folder, base)) <= fileHeaderBytes) continue
+    const fields = { code: 'data_missing', stream, path: indexPath(folder, base) }
+    onReport('warn', 'an index of a stream is missing: it is written again', fields)
+    try {
+      completeIndex(disk, folder, base)
+    } catch (error) {
+      // A full disk must not prevent a start.
+      if (!isNoSpace(error)) throw error
+    }
+  }
+}
+
+function reportGaps(
+  disk: Disk,
+  folder: string,
+  stream: number,
+  bases: readonly number[],
+  onReport: WriteLog,
+): void {
+  const [first, last] = [bases[0], bases.at(-1)]
+  if (first === undefined || last === undefined) return
+  const [path, mark] = [streamFolder(folder, stream), streamMark(folder, stream)]
+  const marked = readMark(disk, mark)
+  for (const gap of [...gapsAtEnds(bases, marked), ...gapsBetween(disk, path, bases)]) {
+    const text = `a segment of a stream is missing: ${describeGap(gap)} are lost`
+    onReport('error', text, { code: 'data_missing', stream, path })
+  }
+  if (marked?.[0] !== first || marked[1] !== last) writeMark(disk, mark, [first, last])
 }

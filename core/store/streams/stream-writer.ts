@@ -98,10 +98,19 @@ export class StreamWriter {
   /** The disk was too full for recovery to complete the index, or a failed sync may have lost a part of it. */
   private isIndexShort: boolean
   private isFolderSynced: boolean
+  /** The last segment was removed under the writer, so the next message begins a new one. */
+  private isLastMissing = false
+  private readonly beforeRemoval: (first: number, last: number) => void
   private lastSnapshot: { position: number; readonly size: number; readonly time: number }
 
-  /** Continues the log in `folder`, or begins one there. */
-  constructor(disk: Disk, folder: string, settings: StreamSettings) {
+  /** Continues the log in `folder`, or begins one there. `beforeRemoval` is told which segments will be left. */
+  constructor(
+    disk: Disk,
+    folder: string,
+    settings: StreamSettings,
+    beforeRemoval: (first: number, last: number) => void = () => {},
+  ) {
+    this.beforeRemoval = beforeRemoval
     disk.makeFolder(folder)
     const state: StreamState = scanStream(disk, folder, false)
     const { end } = state
@@ -294,6 +303,7 @@ export class StreamWriter {
       const segment = this.segments[0] as StreamSegment
       const large = bytesMax !== undefined && total > bytesMax
       if (!large && (ageMaxMs === undefined || this.ageOf(segment, now) <= ageMaxMs)) break
+      this.beforeRemoval((this.segments[1] as StreamSegment).base, this.durable.base)
       removeSegment(this.disk, this.folder, segment.base)
       total -= segment.size
       this.segments.shift()
@@ -306,6 +316,14 @@ export class StreamWriter {
     // The system may forget a failed write of a file that nobody has open, and the next snapshot relies on the index.
     if (this.indexFd >= 0) StreamWriter.syncIndexes(this.disk, [this])
     this.close()
+  }
+
+  /** Somebody has removed this segment. What is written to a file without a name would be lost too. */
+  onMissing(base: number): void {
+    if (base !== this.base) return
+    this.close()
+    this.disk.makeFolder(this.folder)
+    this.isLastMissing = true
   }
 
   /** Deletes all files of the stream. */
@@ -388,7 +406,9 @@ export class StreamWriter {
   private makeRoom(size: number, type: number, now: number): void {
     this.prepare()
     const full =
-      this.position + size > this.settings.segmentBytesMax || this.chunks >= segmentChunksMax
+      this.isLastMissing ||
+      this.position + size > this.settings.segmentBytesMax ||
+      this.chunks >= segmentChunksMax
     if (full && type === ChunkType.user && this.next !== this.base) this.roll(now)
     // Recovery goes on with any segment that has a chunk, so its name must be durable before that.
     if (!this.isFolderSynced && !this.disk.keepsOrder) this.disk.syncFolder(this.folder)
@@ -443,6 +463,7 @@ export class StreamWriter {
     disk.write(this.fd, fileHeader(segmentMagic), fileHeaderBytes, 0)
     disk.write(this.indexFd, fileHeader(indexMagic), fileHeaderBytes, 0)
     this.isFolderSynced = false
+    this.isLastMissing = false
     this.unsynced = true
     this.base = base
     this.position = fileHeaderBytes

@@ -6,11 +6,13 @@ import type { RingWriter } from '../../../shared/bus/ring.ts'
 import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
 import { keepNewest } from '../../../shared/keep-newest.ts'
 import { TrackingType } from '../../../shared/stream/chunk.ts'
+import { isMissing } from '../../../shared/stream/log-cursor.ts'
 import { joinId } from '../../../shared/stream/publishing-id.ts'
 import type { StreamSettings } from '../../log/stream-log.ts'
 import type { Disk } from '../files/disk.ts'
-import { isOutOfDescriptors, placeMarks } from '../files/disk.ts'
+import { isNoSpace, isOutOfDescriptors, placeMarks } from '../files/disk.ts'
 import { streamFolder, streamMark, streamMarksFolder } from '../files/layout.ts'
+import { writeMark } from '../files/number-mark.ts'
 import {
   StreamRecord,
   StreamReply,
@@ -22,7 +24,7 @@ import {
 import { ChunkBuilder } from './chunk-builder.ts'
 import type { WriterLimits } from './open-writers.ts'
 import { OpenWriters } from './open-writers.ts'
-import { streamBytes } from './stream-files.ts'
+import { segmentBases, segmentPath, streamBytes } from './stream-files.ts'
 import { trackingRecord } from './stream-tracking.ts'
 import { removalsPerStep, StreamWriter } from './stream-writer.ts'
 
@@ -31,6 +33,9 @@ import { removalsPerStep, StreamWriter } from './stream-writer.ts'
  * full.
  */
 const retainMs = 5000
+
+/** Commits wait for a look at the files of streams, so it ends after this many names. */
+const namesPerLook = 2000
 
 export interface StreamWritersParts {
   readonly arena: Arena
@@ -42,6 +47,8 @@ export interface StreamWritersParts {
   readonly clock: () => number
   /** Without them, all streams may have their files open. */
   readonly limits?: WriterLimits
+  /** Gets the segments that `lookForMissing` finds. */
+  readonly onMissing?: (path: string) => void
 }
 
 /** A stream, and its records in the current commit. */
@@ -60,6 +67,12 @@ interface OpenStream {
   changed: boolean
   /** See `streamMark`. */
   hasMark: boolean
+  /** The last segment that the mark names; -1 if it was not written yet. */
+  markedBase: number
+  /** The segments that were there at the last look. */
+  seen: readonly number[]
+  /** The newest segment that a look has expected. */
+  seenTo: number
 }
 
 export class StreamWriters {
@@ -73,6 +86,9 @@ export class StreamWriters {
   private retainAt: number
   /** The streams whose limits have still to be checked. */
   private readonly unchecked: Set<OpenStream> = new Set()
+
+  /** The streams that `lookForMissing` has not come to in this round. */
+  private unseen: OpenStream[] = []
 
   constructor(parts: StreamWritersParts) {
     this.parts = parts
@@ -159,6 +175,7 @@ export class StreamWriters {
       this.markChanged(stream)
     }
     this.placeMissingMarks()
+    for (const stream of this.dirty) this.markLastSegment(stream)
     this.dirty = []
   }
 
@@ -235,6 +252,57 @@ export class StreamWriters {
     const paths = streams.map(({ id }) => streamMark(folder, id))
     const arePlaced = placeMarks(disk, streamMarksFolder(folder), paths)
     for (const stream of streams) stream.hasMark = arePlaced
+  }
+
+  private markLastSegment(stream: OpenStream): void {
+    const { hasMark, id, markedBase, writer } = stream
+    const base = writer?.segments.at(-1)?.base ?? markedBase
+    if (writer === undefined || !hasMark || base === markedBase) return
+    const { disk, folder } = this.parts
+    if (writeMark(disk, streamMark(folder, id), [writer.first(), base])) stream.markedBase = base
+  }
+
+  /** The mark has to change before a segment goes, or the next start could report a loss that never happened. */
+  private markFirstSegment(id: number, first: number, last: number): void {
+    const { disk, folder } = this.parts
+    const mark = streamMark(folder, id)
+    if (writeMark(disk, mark, [first, last], true)) return
+    // Retention has to free space also if the disk takes no writes. Without a mark, removals must last in their order.
+    disk.remove(mark)
+    try {
+      disk.syncFolder(streamMarksFolder(folder))
+      disk.syncFolder(streamFolder(folder, id))
+    } catch (error) {
+      if (!isNoSpace(error)) throw error
+    }
+  }
+
+  /** Reports the segments that somebody has removed, for the next few streams. To be called between commits. */
+  lookForMissing(): void {
+    if (this.unseen.length === 0) this.unseen = [...this.streams.values()]
+    for (let names = 0; names < namesPerLook;) {
+      const stream = this.unseen.pop()
+      if (stream === undefined) return
+      if (this.streams.get(stream.id) === stream) this.lookAt(stream)
+      // Opening a folder costs about as much as reading ten names.
+      names += 10 + 2 * stream.seen.length
+    }
+  }
+
+  private lookAt(stream: OpenStream): void {
+    const { disk, folder, onMissing } = this.parts
+    const { writer, seen } = stream
+    const path = streamFolder(folder, stream.id)
+    const last = stream.seenTo
+    const written = writer?.segments.map(({ base }) => base).filter((base) => base > last) ?? []
+    stream.seen = basesIfThere(disk, path)
+    stream.seenTo = Math.max(last, written.at(-1) ?? -1, stream.seen.at(-1) ?? -1)
+    const there = new Set(stream.seen)
+    for (const base of [...seen, ...written]) {
+      if (there.has(base) || base < (writer?.first() ?? 0)) continue
+      onMissing?.(segmentPath(path, base))
+      writer?.onMissing(base)
+    }
   }
 
   private shorten(stream: OpenStream, now: number): boolean {
@@ -321,6 +389,9 @@ export class StreamWriters {
         dirty: false,
         changed: false,
         hasMark: false,
+        markedBase: -1,
+        seen: [],
+        seenTo: -1,
       })
       return
     }
@@ -350,8 +421,25 @@ export class StreamWriters {
 
   private writerOf(stream: OpenStream): StreamWriter {
     const { disk, folder } = this.parts
-    stream.writer ??= new StreamWriter(disk, streamFolder(folder, stream.id), stream.settings)
+    if (stream.writer !== undefined) return stream.writer
+    // A new writer takes the files as it finds them.
+    if (stream.seen.length > 0) this.lookAt(stream)
+    stream.writer = new StreamWriter(
+      disk,
+      streamFolder(folder, stream.id),
+      stream.settings,
+      (first, last) => this.markFirstSegment(stream.id, first, last),
+    )
     return stream.writer
+  }
+}
+
+function basesIfThere(disk: Disk, folder: string): number[] {
+  try {
+    return segmentBases(disk, folder)
+  } catch (error) {
+    if (isMissing(error)) return []
+    throw error
   }
 }
 

@@ -47,6 +47,9 @@ const niceness = -10
 /** An idle log thread looks for new records this often, because a few settles don't wake it. */
 const idleMs = 1000
 
+/** Writes to a file that was removed still succeed, so the thread looks for its files this often. */
+const lookMs = 2000
+
 const port = parentPort
 assert(port !== null, 'a log runs in a worker thread')
 const start = workerData as LogStart
@@ -75,6 +78,15 @@ let backup: WritePause | undefined
 const isBackedUp = (): boolean => backup?.phase() === BackupPhase.copying
 
 const durable = new DurableMark(memory.durable)
+const streams = new StreamWriters({
+  arena,
+  disk,
+  folder: start.folder,
+  replies: new RingWriter(memory.streams.replies),
+  clock: () => wallNow(),
+  onMissing: reportMissing,
+  limits: writerLimitsOfShard(start.shards),
+})
 const log = new LogThread({
   ring: new RingReader(memory.ring),
   durable,
@@ -104,14 +116,7 @@ const log = new LogThread({
       aside: asideFolder(start.folder),
     },
   }),
-  streams: new StreamWriters({
-    arena,
-    disk,
-    folder: start.folder,
-    replies: new RingWriter(memory.streams.replies),
-    clock: () => wallNow(),
-    limits: writerLimitsOfShard(start.shards),
-  }),
+  streams,
   openWal: (place) => {
     const { files: oldFiles, spares } = listWal(disk, folder)
     wal = new WalFiles(disk, folder, memory.salt, {
@@ -142,11 +147,13 @@ const log = new LogThread({
 if (cluster === undefined) askForPriority()
 cluster?.awaitLead()
 let lastBusy = 0
+let lookAt = 0
 for (;;) {
   const seen = bell.seen()
   if (bell.takeMail()) readMail()
   const outcome = batchRemovals(disk, () => log.turn())
   const now = performance.now()
+  if (now >= lookAt && outcome !== 'failed') lookForMissingFiles(now)
   if (outcome === 'busy') lastBusy = now
   else if (outcome === 'failed') Atomics.wait(pause, 0, 0, retryMs)
   else bell.sleep(seen, outcome === 'waiting' || now - lastBusy < idleMs ? settleWaitMs : idleMs)
@@ -163,6 +170,24 @@ function askForPriority(): void {
   } catch {
     // Without the permission, the thread keeps its normal priority.
   }
+}
+
+function lookForMissingFiles(now: number): void {
+  if (wal === undefined) return
+  lookAt = now + lookMs
+  try {
+    for (const path of wal.dropMissing()) reportMissing(path)
+    streams.lookForMissing()
+  } catch {
+    // The next commit reports a disk that fails.
+  }
+}
+
+function reportMissing(path: string): void {
+  report('error', 'a file was removed while the broker needs it: its messages are lost', {
+    code: 'data_missing',
+    path,
+  })
 }
 
 function readMail(): void {

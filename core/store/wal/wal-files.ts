@@ -7,6 +7,7 @@ import { createMappedMemory } from '../../../shared/bytes/mapped-memory.ts'
 import type { Disk } from '../files/disk.ts'
 import { placeMark } from '../files/disk.ts'
 import { logMark } from '../files/layout.ts'
+import { writeMark } from '../files/number-mark.ts'
 import type { LogEnd } from '../files/write-pause.ts'
 import { BlockBuilder } from '../format/block-builder.ts'
 import { blockAlign, paddedSize, walFileBytes, walFileName } from '../format/wal-format.ts'
@@ -164,10 +165,28 @@ export class WalFiles {
     this.unsynced = false
     this.durable = this.sequence
     this.firstSynced = this.first
+    const isFirst = !this.holdsSynced
     this.holdsSynced = true
     // Not before the first sync: if there were a mark but no log, the next start would report a
     // loss that never happened. If this fails, the next sync tries again.
-    if (!this.marked) this.marked = placeMark(this.disk, logMark(dirname(this.folder)))
+    if (this.marked && !isFirst) return
+    const mark = logMark(dirname(this.folder))
+    this.marked ||= placeMark(this.disk, mark)
+    if (this.marked) writeMark(this.disk, mark, [0, this.number])
+  }
+
+  /**
+   * Forgets the files that somebody has removed, and returns their paths. Further blocks go to a new file, since one
+   * without a name would not be there at the next start. All appended blocks must be synced.
+   */
+  dropMissing(): string[] {
+    const { disk, files, folder } = this
+    disk.makeFolder(folder)
+    const names = new Set(disk.list(folder))
+    const missing = files.filter(({ number }) => !names.has(walFileName(number)))
+    for (const file of missing) files.splice(files.indexOf(file), 1)
+    if (missing.some(({ number }) => number === this.number)) this.leave()
+    return missing.map(({ number }) => join(folder, walFileName(number)))
   }
 
   /** Starts a new generation, which begins in a new file. All appended blocks must be synced. */

@@ -66,6 +66,8 @@ export interface WalLogParts {
   readonly tracksDeliveries: boolean
   /** While the node uses more bytes of slabs than this, waiting messages are kept on disk only. */
   readonly memoryBudget: number
+  /** Called when a read finds that the segment of this name is gone. */
+  readonly onMissing: (name: string) => void
   /** Called when `count` messages of a queue could not be read back from disk. */
   readonly onLost: (queue: number, count: number) => void
 }

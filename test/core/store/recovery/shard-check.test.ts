@@ -26,6 +26,7 @@ function check(folder: string): { notes: string[]; problems: string[] } {
   checkShard(folder, queues, salt, {
     note: (text) => notes.push(text),
     problem: (text) => problems.push(text),
+    missing: (text) => problems.push(text),
   })
   return { notes, problems }
 }
