@@ -2,7 +2,8 @@
 
 import { closeSync, openSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { lockDirectory } from '../store/files/directory-lock.ts'
+import { lockDirectory, lockNames } from '../store/files/directory-lock.ts'
+import { nodeDisk } from '../store/files/disk.ts'
 import { readFacts } from '../store/files/node-directory.ts'
 import { checksumOf, readPieces, TargetFolder } from './files.ts'
 import type { ListedFile, Manifest } from './manifest.ts'
@@ -31,6 +32,7 @@ export async function restore(backup: string, dataDir: string): Promise<Manifest
     return manifest
   } catch (error) {
     target.discard()
+    for (const name of lockNames) nodeDisk.remove(join(dataDir, name))
     throw error
   } finally {
     if (lock.kind === 'locked') lock.release()
