@@ -2,7 +2,7 @@
 // a message in a queue that has no consumers, and is settled when the id is forgotten. The body
 // has:
 //
-// - the position of the message with this id (Float64, -1: none)
+// - the position of the message with this id (Float64, -1: none, -2: none, and it was transient)
 // - when the id expires, in milliseconds since 1970 (Float64, Infinity: never)
 // - the id, in UTF-8
 
@@ -76,6 +76,8 @@ export interface JournalOwner {
 /** Bytes in front of the body of an entry: two empty names, no properties. */
 const headBytes = 4
 const fixedBytes = 16
+/** In place of a position. Queues do not store the ids of transient messages, and exchanges know no positions. */
+const transientMark = -2
 
 export class IdJournal implements BacklogOwner {
   readonly history: undefined
@@ -141,7 +143,7 @@ export class IdJournal implements BacklogOwner {
     const bytes = arena.slab(slab)
     bytes.fill(0, at, at + headBytes)
     const view = viewOf(bytes)
-    view.setFloat64(at + headBytes, seen.position, true)
+    view.setFloat64(at + headBytes, seen.isTransient ? transientMark : seen.position, true)
     view.setFloat64(at + headBytes + 8, clock.toWall(seen.expiresAt), true)
     text.copy(bytes, at + headBytes + fixedBytes)
     this.words.set([slab, at, 2, 0, 2, size - headBytes, 0])
@@ -184,9 +186,13 @@ export class IdJournal implements BacklogOwner {
     const end = at + (messages.bodySize[row] as number)
     const id = bytes.toString('utf8', at + fixedBytes, end)
     const expiresAt = clock.fromWall(view.getFloat64(at + 8, true))
-    const seen = this.owner.restored(id, expiresAt, view.getFloat64(at, true))
+    const messageAt = view.getFloat64(at, true)
+    const seen = this.owner.restored(id, expiresAt, messageAt)
     if (seen === undefined) this.context.log.settle(this.log, position, 1)
-    else seen.journal = position
+    else {
+      seen.journal = position
+      seen.isTransient = messageAt === transientMark
+    }
     messages.release(row)
   }
 

@@ -10,6 +10,8 @@ export interface SeenId {
   position: number
   /** Position of the id in its journal; -1: it is not there. */
   journal: number
+  /** A restart can lose the message with this id, so one that would survive is no duplicate of it. */
+  isTransient: boolean
 }
 
 /** A Map in which entries come and go cannot have more than 2^23. */
@@ -60,7 +62,7 @@ export class IdWindow {
    * called.
    */
   restore(id: string, expiresAt: number): SeenId {
-    const seen = { id, expiresAt, position: -1, journal: -1 }
+    const seen = { id, expiresAt, position: -1, journal: -1, isTransient: false }
     const known = this.ids.get(id)
     if (known !== undefined) this.forget(known)
     this.ids.set(id, seen)

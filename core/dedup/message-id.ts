@@ -18,6 +18,8 @@ export class MessageIdentity {
   id: string | undefined
   /** For how many milliseconds the id is to be remembered; undefined: the message does not say. */
   ttlMs: number | undefined
+  /** Whether the publisher has marked the message as persistent. */
+  isPersistent = false
 
   constructor() {
     this.id = undefined
@@ -29,6 +31,7 @@ export class MessageIdentity {
     this.id = undefined
     this.ttlMs = undefined
     scan.scan(bytes, at, size)
+    this.isPersistent = scan.persistent
     if (scan.headersAt < 0) return
     const value = decodeHeader(scan, bytes, deduplicationHeader)
     if (value === undefined) return

@@ -48,16 +48,17 @@ export class QueueIds implements JournalOwner {
   }
 
   /**
-   * Whether the message with entry words at `words[e..]` is a duplicate. If the queue
-   * takes it, `kept` or `passed` has to be called next.
+   * Whether the message with entry words at `words[e..]` is a duplicate. `isLogged`: the queue would
+   * write it to the log. If the queue takes it, `kept` or `passed` has to be called next.
    */
-  isDuplicate(words: Int32Array, e: number): boolean {
+  isDuplicate(words: Int32Array, e: number, isLogged: boolean): boolean {
     if (!this.checked) this.check()
     const propsAt = (words[e + 1] as number) + (words[e + 2] as number) + (words[e + 3] as number)
     const bytes = this.context.arena.slab(words[e] as number)
     this.identity.look(bytes, propsAt, words[e + 4] as number)
     const { id } = this.identity
-    return id !== undefined && this.window.find(id, this.context.clock.now) !== undefined
+    const seen = id === undefined ? undefined : this.window.find(id, this.context.clock.now)
+    return seen !== undefined && !(seen.isTransient && isLogged)
   }
 
   /** Whether the message that `isDuplicate` was asked about has an id that `kept` would write to the log. */
@@ -82,7 +83,8 @@ export class QueueIds implements JournalOwner {
     if (id === undefined) return
     const expiresAt = this.context.clock.now + (ttlMs ?? Number.POSITIVE_INFINITY)
     const seen = this.put(this.window.add(id, expiresAt), position)
-    if (logPosition === 0) return
+    seen.isTransient = logPosition === 0
+    if (seen.isTransient) return
     this.logPosition = logPosition
     this.journal?.addWithMessage(seen)
   }

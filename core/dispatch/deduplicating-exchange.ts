@@ -81,17 +81,20 @@ export class DeduplicatingExchange implements JournalOwner {
     const { id, ttlMs = this.settings.ttlMs } = identity
     if (id === undefined) return withoutId
     const { now } = context.clock
-    if (this.window.find(id, now) !== undefined) {
+    const isTransient = !identity.isPersistent && context.replicatesTransient !== 'all'
+    const known = this.window.find(id, now)
+    if (known !== undefined && (isTransient || !known.isTransient)) {
       return { isDuplicate: true, first: this.open.get(id) }
     }
     const seen = this.window.add(id, now + (ttlMs ?? Number.POSITIVE_INFINITY))
+    seen.isTransient = isTransient
     const first = new OpenMessage((outcome) => this.end(seen, first, outcome))
     this.open.set(id, first)
     return { isDuplicate: false, first }
   }
 
   private end(seen: SeenId, message: OpenMessage, outcome: number): void {
-    // The id may have expired and come again while its first message was still being dispatched.
+    // The id may have expired, or come with a persistent message, while its first message was still being dispatched.
     if (this.open.get(seen.id) === message) this.open.delete(seen.id)
     if (outcome !== FirstOutcome.safe) this.window.forget(seen)
     else if (this.window.find(seen.id, this.context.clock.now) === seen) this.journal?.add(seen)

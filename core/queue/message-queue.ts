@@ -197,8 +197,10 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
 
   /** Drops a message whose id was seen before, unless it comes from a queue; gives all others to `acceptBounded`. */
   private acceptNew(words: Int32Array, e: number, flags: number, row: number): number {
-    const { ids } = this.messages
-    if (ids?.isDuplicate(words, e) !== true || (flags & (EntryFlag.died | EntryFlag.moved)) !== 0)
+    const { messages } = this
+    const { ids } = messages
+    const isDuplicate = ids?.isDuplicate(words, e, messages.logs(flags)) === true
+    if (!isDuplicate || (flags & (EntryFlag.died | EntryFlag.moved)) !== 0)
       return this.acceptBounded(words, e, flags, row)
     this.refused = false
     this.counts.published--

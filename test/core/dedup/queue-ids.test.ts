@@ -49,7 +49,7 @@ function restarted(inQueue: readonly number[]): {
     // A message without properties asks whether it is a duplicate: the ids are checked at the first.
     look: () => {
       bytes.fill(0, 0, 4)
-      ids.isDuplicate(new Int32Array([0, 0, 2, 0, 2, 0, 0]), 0)
+      ids.isDuplicate(new Int32Array([0, 0, 2, 0, 2, 0, 0]), 0, true)
     },
   }
 }
