@@ -270,14 +270,14 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     return messages.dieAtOnce(words, e, flags, row, 'maxlen')
   }
 
-  /** A message with a TTL of 0 is logged until its dead letter is safe. It can get no position while others wait. */
+  /** A message with a TTL of 0 is logged until its dead letter is safe. */
   private expireAtOnce(words: Int32Array, e: number, flags: number, row: number): number {
     const { messages } = this
     const { bounds, ready, settings } = messages
-    if (settings.deadLetterExchange === undefined || !messages.logs(flags) || !ready.isEmpty())
+    if (settings.deadLetterExchange === undefined || !messages.logs(flags))
       return messages.dieAtOnce(words, e, flags, row, 'expired')
     const kept = messages.keep(words, e, flags, row)
-    const position = ready.pass(messages.levelFor(flags))
+    const position = ready.skip(messages.levelFor(flags))
     this.logPosition = messages.append(flags, position, kept, bounds)
     bounds?.passed(position)
     messages.die(kept, position, 'expired')

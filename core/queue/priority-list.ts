@@ -80,6 +80,10 @@ export class PriorityList implements WaitingList {
     return this.level(level).pass()
   }
 
+  skip(level: number): number {
+    return this.level(level).skip()
+  }
+
   take(): boolean {
     const list = this.next()
     if (list === undefined || !list.take()) return false

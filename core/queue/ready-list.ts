@@ -26,8 +26,8 @@ const firstCapacity = 16
 const messageOverhead = 64
 
 /**
- * So many places in the ring may be empty because a restart has not brought back the messages in
- * between.
+ * So many places in the ring may be empty because their messages have died at once, or because a
+ * restart has not brought them back.
  */
 const holesMax = 4096
 
@@ -100,6 +100,12 @@ export class ReadyList implements WaitingList {
   pass(): number {
     this.deliveredTo = this.base + 1
     return this.base++
+  }
+
+  skip(): number {
+    const position = this.base + this.count
+    this.reach(position + 1)
+    return position
   }
 
   // HOT: once per delivery from a backlog

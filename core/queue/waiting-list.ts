@@ -21,6 +21,8 @@ export interface WaitingList {
   push(row: number, level: number): number
   /** Gives a position to a new message that is delivered at once. No message may be waiting. */
   pass(level: number): number
+  /** Gives a position to a new message that dies at once. Others may be waiting. */
+  skip(level: number): number
   /** Puts a message that was taken back in its place. */
   giveBack(row: number, position: number): void
   /** The priority level whose next messages should be read from disk now; -1: none. */

@@ -141,3 +141,17 @@ test('a long list frees its ring when it gets empty, and goes on with the next p
   list.push(7)
   expect([list.take(), list.takenRow, list.takenPosition]).toEqual([true, 7, 10_001])
 })
+
+test('skipped positions leave the order as it is, and do not grow the ring without end', () => {
+  const list = new ReadyList()
+  const pushed: Place[] = []
+  for (const [row, skips] of [3, 100_000, 2, 0].entries()) {
+    pushed.push({ row, position: list.push(row) })
+    for (let i = 0; i < skips; i++) list.skip()
+  }
+  expect(pushed.map(({ position }) => position)).toEqual([0, 4, 100_005, 100_008])
+  expect(list['ring'].length).toBeLessThanOrEqual(8192)
+  expect(list.size()).toBe(4)
+  for (const place of pushed) expect(take(list)).toEqual({ ...place, returned: false })
+  expect(take(list)).toBeUndefined()
+})

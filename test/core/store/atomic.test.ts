@@ -102,6 +102,30 @@ test('a message with a TTL of 0 is stored until its dead letter is safe', () => 
   expect(onDeath).toHaveBeenCalledTimes(2)
 })
 
+test.each<Settings>([{}, { priorityMax: 3 }, { type: 'quorum' }])(
+  'so is one that finds others waiting, with %j',
+  (more) => {
+    const [folder, onDeath] = [newFolder(), vi.fn()]
+    const options = { disk: fastDisk, onDeath, settings: { ...more, deadLetterExchange: 'dead' } }
+    const store = new StoreBench(folder, [1], options)
+    const { properties } = store
+    store.publish(1, 'before')
+    store.commit()
+    store.properties = encodeProperties({ expiration: '0' })
+    store.publish(1, 'late', true, 0, EntryFlag.expiration)
+    expect(store.queue(1).logPosition).toBeGreaterThan(store.log.committedUpTo)
+    store.properties = properties
+    store.publish(1, 'after')
+    store.commit()
+    expect([store.queue(1).readyCount(), onDeath.mock.calls.length]).toEqual([2, 1])
+
+    const after = new StoreBench(folder, [1], options)
+    after.pass(1000)
+    expect(onDeath).toHaveBeenCalledTimes(2)
+    expect(after.drain(1)).toEqual(['before', 'after'])
+  },
+)
+
 test.each([{ deduplication }, { messageTtlMs: 0, deadLetterExchange: 'dead' }])(
   'a message without an id is written once for all queues with %j',
   (settings) => {
