@@ -13,6 +13,7 @@ import { filesBelow, root } from '../support/source-tree.ts'
 const pages = [
   'README.md',
   'core/queue/EXAMPLES.md',
+  'core/queue/DUPLICATES.md',
   'core/guide/FIRST-MESSAGE.md',
   'core',
   'gateways',
