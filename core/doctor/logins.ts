@@ -61,7 +61,8 @@ export function* checkLogins(config: Config, guessable: readonly string[]): Gene
       user === config.default_user
         ? `Set default_pass before the first start, or run: warren change_password ${user}`
         : `Run: warren delete_user ${user}`
-    yield isRemote(user) && !areOwnUsersLocal
+    const isLeftOver = user === 'guest' && config.default_pass !== 'guest'
+    yield isRemote(user) && !areOwnUsersLocal && !isLeftOver
       ? unsafe('guest_from_outside', `${text}, and may log in from other machines.`, remedy)
       : advice(
           'guest_password',

@@ -24,6 +24,7 @@ export function registrySettings(
     permitTransientNonexclusiveQueues:
       config['deprecated_features.permit.transient_nonexcl_queues'],
     loopbackUsers: new Set(config.loopback_users),
+    hasOwnDefaultPass: config.default_pass !== 'guest',
     // A shard hashes only passwords that stand in configuration or definitions files anyway.
     hashingAlgorithm: algorithm === scryptAlgorithm ? sha256Algorithm : algorithm,
     passwordRules: config,

@@ -53,6 +53,8 @@ export interface RegistrySettings {
   readonly isClustered?: boolean
   /** Users who can log in only from this machine. */
   readonly loopbackUsers: ReadonlySet<string>
+  /** Whether `default_pass` is set to another password than `guest`. */
+  readonly hasOwnDefaultPass?: boolean
   /** Whether a direct reply-to queue, `amq.rabbitmq.reply-to.<suffix>`, has a consumer. */
   readonly replyQueueExists: (name: string) => boolean
   /** The algorithm for new passwords: `rabbit_password_hashing_sha256` or `_sha512`. */

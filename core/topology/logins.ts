@@ -26,7 +26,10 @@ export function authenticate(
 ): Decision<Replies['authenticate']> {
   const user = context.topology.users.get(op.user)
   const verdict = op.verdict ?? verdictOn(user, op)
-  const local = op.loopback || !context.settings.loopbackUsers.has(op.user)
+  const { hasOwnDefaultPass, loopbackUsers } = context.settings
+  // `default_pass` counts only at the first start. Who sets it later does not mean to open the old password.
+  const isLeftOver = hasOwnDefaultPass === true && op.user === 'guest' && op.password === 'guest'
+  const local = op.loopback || !(loopbackUsers.has(op.user) || isLeftOver)
   if (verdict === 'accepted' && local)
     return answered({ user: op.user, incarnation: user?.incarnation, tags: user?.tags ?? [] })
   return refused(loginRefused(verdict === 'accepted' ? 'notFromHere' : verdict, op.mechanism))

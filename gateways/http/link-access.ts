@@ -65,7 +65,9 @@ function loopbackRuleFor(
   const fold = nameFolding(settings)
   return settings.loopback_users.map(fold).includes(fold(name))
     ? 'one of the loopback_users'
-    : undefined
+    : name === 'guest' && settings.default_pass !== 'guest'
+      ? 'let in with the password guest only from this machine'
+      : undefined
 }
 
 /** Without a password, a local link has the permissions of the internal user that it names, or else all. */

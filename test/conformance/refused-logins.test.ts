@@ -3,11 +3,15 @@
 // a full vhost, STOMP says there that access is denied, and the stream protocol knows no such limit;
 // and AMQP 1.0 loses its connection there without a word, as long as it is not open.
 
+import { mkdtemp, rm } from 'node:fs/promises'
 import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Amqp10Peer } from '../support/amqp10-peer.ts'
 import type { Broker } from '../support/broker.ts'
-import { startWarren } from '../support/broker.ts'
+import { startNode, startWarren } from '../support/broker.ts'
+import { HttpApi } from '../support/http-api.ts'
 import { connectPacket, RawMqtt } from '../support/mqtt-clients.ts'
 import { StompClient } from '../support/stomp-client.ts'
 import { Command, plain, StreamPeer, text, u32 } from '../support/stream-peer.ts'
@@ -182,4 +186,36 @@ describe('guest comes from another machine', () => {
       expect(told).toBe(protocol.wrongPassword)
     },
   )
+})
+
+describe('default_pass is set after the first start, and guest is let in from anywhere', () => {
+  let broker: Broker
+  let dataDir: string
+  const far = { ...guest, before: 'PROXY TCP4 192.0.2.1 192.0.2.2 5000 5001\r\n' }
+
+  beforeAll(async () => {
+    dataDir = await mkdtemp(join(tmpdir(), 'warren-test-'))
+    const settings = others.map((name) => `${name}.proxy_protocol=true`)
+    settings.push('shards=1', 'proxy_protocol=true')
+    await (await startNode({ dataDir, settings: ['shards=1'] })).stop()
+    // The entry point of the container adds the second variable to the first.
+    const env = { RABBITMQ_DEFAULT_PASS: 's3cret', WARREN_LOOPBACK_USERS_GUEST: 'false' }
+    broker = await startNode({ dataDir, listen: [...others, 'http'], settings, env })
+  })
+  afterAll(async () => {
+    await broker.stop()
+    await rm(dataDir, { recursive: true })
+  })
+
+  test.concurrent.each(protocols)('by $name: the old password stays local', async (protocol) => {
+    expect(await protocol.refusal(broker, far)).toBe(protocol.notFromHere)
+  })
+
+  test('a new password counts from anywhere', async () => {
+    const user = { password: 's3cret', tags: 'administrator' }
+    expect((await new HttpApi(broker).put('/users/guest', user)).status).toBe(204)
+    const [{ noVhost, refusal }] = protocols as [Protocol]
+    const login = { ...far, password: 's3cret', vhost: 'missing' }
+    expect(await refusal(broker, login)).toBe(noVhost('missing'))
+  })
 })

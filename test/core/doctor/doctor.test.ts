@@ -89,7 +89,10 @@ test('the user guest is found after default_user was changed', async () => {
   }
   const set = [`management.tcp.port=127.0.0.1:${api.port}`, 'default_user=app']
   expect(await codes({}, set)).toEqual(['guest_password'])
-  expect(await codes({}, [...set, 'loopback_users=none'])).toEqual(['guest_from_outside'])
+  const open = [...set, 'loopback_users=none']
+  expect(await codes({ WARREN_DEFAULT_PASS: 'guest' }, open)).toEqual(['guest_from_outside'])
+  // Another default_pass keeps that password on this machine.
+  expect(await codes({}, open)).toEqual(['guest_password'])
 })
 
 test('the configuration tells the password if the HTTP API takes none', async () => {
