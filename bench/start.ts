@@ -72,6 +72,7 @@ async function timeStart(
   const flags = [...listeners, ...values.set, ...settings].flatMap((each) => ['--set', each])
   const since = performance.now()
   const child = spawn(nodeFor(main), [main, 'start', '--data-dir', folder, ...flags], {
+    env: { ...process.env, SYS_PREFIX: folder },
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   const ended = once(child, 'exit')

@@ -14,6 +14,10 @@ const importedByNode = /^(?!.*node_modules).*(?<!\.test)\.ts$/
 // With this variable, each of the hundreds of processes that tests start would first parse all root
 // certificates, which takes longer than the start of Node.js itself. Tests bring their own certificates.
 delete process.env['NODE_EXTRA_CA_CERTS']
+// A RabbitMQ on this machine has files in /etc/rabbitmq, and perhaps variables, that `warren start` would follow.
+process.env['SYS_PREFIX'] = '/nonexistent'
+for (const name of Object.keys(process.env))
+  if (name.startsWith('RABBITMQ_')) delete process.env[name]
 // Brokers warn of variables that are no settings, and some tests compare all that a broker prints.
 // The long tests of links find their RabbitMQ by one of these.
 if (process.env['npm_lifecycle_event'] !== 'test:links') {

@@ -72,7 +72,7 @@ export async function startWarrenCluster(
         label: 'Warren',
         command: nodeFor(main),
         args: [main, 'start', '--data-dir', folder, ...settings.flatMap((each) => ['--set', each])],
-        env: process.env,
+        env: { ...process.env, SYS_PREFIX: folder },
         port,
         ports: { managementPort, mqttPort, streamPort },
         readyTimeoutMs: 60_000,

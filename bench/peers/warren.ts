@@ -68,7 +68,8 @@ export async function startWarren(
     label,
     command: nodeFor(main),
     args: [main, 'start', '--data-dir', join(folder, 'data'), ...listeners, ...args],
-    env: { ...amqpOnly(), ...process.env },
+    // The files in /etc/rabbitmq are those of the RabbitMQ that it is compared with.
+    env: { ...amqpOnly(), ...process.env, SYS_PREFIX: folder },
     port,
     ports: {
       ...(tls ? { tlsPort } : {}),

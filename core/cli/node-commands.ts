@@ -188,7 +188,8 @@ async function loadCluster() {
 }
 
 async function tryCluster(options: ConfigOptions): Promise<void> {
-  const loaded = await load(options)
+  // A trial does not take the place of a RabbitMQ on this machine.
+  const loaded = await load(options, false)
   if (loaded !== undefined) await (await loadCluster()).tryCluster(loaded.config, options)
 }
 
@@ -266,11 +267,14 @@ async function docs({ write: file }: { readonly write?: string }): Promise<void>
 }
 
 /** Loads the configuration. If it has mistakes, they are printed, and this returns undefined. */
-async function load(options: ConfigOptions): Promise<LoadedConfig | undefined> {
+async function load(
+  options: ConfigOptions,
+  readsSystemFolder = true,
+): Promise<LoadedConfig | undefined> {
   const { loadConfig } = await import('../config/load.ts')
   const { ConfigError } = await import('../config/resolution.ts')
   const { config: file, dataDir, set = [] } = options
-  const sources: ConfigSources = { file, dataDir, set, env: process.env, readsSystemFolder: true }
+  const sources: ConfigSources = { file, dataDir, set, env: process.env, readsSystemFolder }
   try {
     return loadConfig(sources)
   } catch (error) {

@@ -28,7 +28,7 @@ start_broker() {
   port=$(node -e "const s = require('node:net').createServer()
     s.listen(0, '127.0.0.1', () => { console.log(s.address().port); s.close() })")
   data_dir=$(mktemp -d)
-  node "$root/dist/core/main.js" start --data-dir "$data_dir" \
+  SYS_PREFIX=$data_dir node "$root/dist/core/main.js" start --data-dir "$data_dir" \
     --set mqtt.listeners.tcp.local=127.0.0.1:0 --set web_mqtt.tcp=none --set stream.listeners.tcp.local=127.0.0.1:0 \
     --set stomp.listeners.tcp.local=127.0.0.1:0 --set web_stomp.tcp=none \
     --set management.tcp.local=127.0.0.1:0 --set prometheus.tcp.local=127.0.0.1:0 \

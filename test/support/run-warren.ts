@@ -22,7 +22,9 @@ export interface Surroundings {
 export function runWarren(args: readonly string[], around: Surroundings = {}): Promise<Outcome> {
   const { env = {}, input = '', program = main } = around
   return new Promise((resolve) => {
-    const options = { env: { PATH: process.env['PATH'], ...env } }
+    const options = {
+      env: { PATH: process.env['PATH'], SYS_PREFIX: process.env['SYS_PREFIX'], ...env },
+    }
     const child = execFile(process.execPath, [program, ...args], options, (error, out, err) => {
       resolve({ code: typeof error?.code === 'number' ? error.code : 0, out, err })
     })

@@ -63,7 +63,7 @@ test.each([
   [{ ...asGuest, WARREN_CONFIG_FILE: file, WARREN_CONFIG_FILES: join(folder, '2*') }, 'gets in'],
 ])('in the container, guest from outside (%#)', (given, outcome) => {
   const entrypoint = join(import.meta.dirname, '../../../.packaging/entrypoint')
-  const env = { PATH: process.env['PATH'], ...given }
+  const env = { PATH: process.env['PATH'], SYS_PREFIX: dir, ...given }
   // The second word makes it a start.
   const { stderr, stdout } = spawnSync(
     entrypoint,
