@@ -60,8 +60,14 @@ export function streamReadOptions(
   ) {
     return preconditionFailed(`${resource} has too many consumer names (stream.max_tracked_names)`)
   }
+  // Its place has gone with an earlier stream of this name, so all that is here came after it had begun.
+  const hasLostPlace =
+    consumerName !== undefined &&
+    fieldOf(op.arguments, 'x-stream-consumer-resumes')?.value === true &&
+    keptStart(stream, consumerName, from) !== undefined &&
+    stream.storedOffset(startNameOf(consumerName)) === undefined
   return {
-    from,
+    from: hasLostPlace ? { kind: 'first' } : from,
     filter: filterOf(op.arguments),
     matchUnfiltered: fieldOf(op.arguments, 'x-stream-match-unfiltered')?.value === true,
     name: consumerName,

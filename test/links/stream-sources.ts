@@ -34,6 +34,22 @@ async function shovelByProxy(pair: Pair, protocol: (typeof protocols)[number], t
   return { near, far, proxy }
 }
 
+function readers({ channel }: Site, count: number) {
+  return eventually(
+    `${count} read`,
+    async () => (await channel.checkQueue('from')).consumerCount === count,
+  )
+}
+
+/** Keeps the shovel from its source meanwhile, by a destination that is missing. */
+async function whileAway(near: Site, act: () => Promise<unknown>): Promise<void> {
+  const { value } = (await near.api.get(`/parameters/shovel/${near.vhost}/s`)).body
+  await near.set('shovel', 's', { ...value, 'dest-queue': 'missing', 'dest-predeclared': true })
+  await near.status('shovels', { state: 'terminated' })
+  await act()
+  await near.set('shovel', 's', value)
+}
+
 export function shovelsFromStreams(pair: Pair): void {
   reconnects(pair)
   restarts(pair)
@@ -51,6 +67,45 @@ function reconnects(pair: Pair): void {
     await far.publish('', 'from', bodies.slice(5))
     expect((await near.texts('to', 8)).sort()).toEqual(bodies)
   })
+
+  it.each(protocols)('a shovel skips nothing before its first message (%s)', async (each) => {
+    const { near, far } = await shovelByProxy(pair, each, 'stream')
+    await readers(far, 1)
+    await whileAway(near, async () => {
+      for (const body of 'ab') await far.publish('', 'from', [body])
+    })
+    expect(await near.texts('to', 2)).toEqual(['a', 'b'])
+  })
+
+  it.each(protocols)('a shovel goes on in a queue that has had no message (%s)', async (each) => {
+    const { near, far } = await shovelByProxy(pair, each, 'classic')
+    await readers(far, 1)
+    await whileAway(near, () => far.publish('', 'from', ['a']))
+    expect(await near.texts('to', 1)).toEqual(['a'])
+  })
+
+  it.each(['here', 'amqp091'] as const)(
+    'a shovel reads a stream that was made anew from its beginning, but no other (%s)',
+    async (protocol) => {
+      const [near] = await sitesOf(pair)
+      const declare = () =>
+        near.channel.assertQueue('from', { arguments: { 'x-queue-type': 'stream' } })
+      await declare()
+      await near.publish('', 'from', ['too early'])
+      await near.fill('to')
+      const ends = { ...near.end('src', protocol, 'from'), ...near.end('dest', 'here', 'to') }
+      await near.set('shovel', 's', ends)
+      await readers(near, 1)
+      await whileAway(near, () => near.publish('', 'from', ['a']))
+      expect(await near.texts('to', 1)).toEqual(['a'])
+      await whileAway(near, async () => {
+        await near.channel.deleteQueue('from')
+        await declare()
+        for (const body of 'bc') await near.publish('', 'from', [body])
+      })
+      expect(await near.texts('to', 2)).toEqual(['b', 'c'])
+    },
+  )
 
   it.each(protocols)(
     'a shovel goes on in a queue whose messages have offsets (%s)',

@@ -39,6 +39,8 @@ export interface ConsumeOptions {
   readonly arguments: FieldTable
   /** Hears the reason if the broker refuses the consumer. The attempt fails then. */
   readonly onRefused?: ((text: string) => void) | undefined
+  /** Hears when the broker has accepted the consumer. */
+  readonly onStarted?: (() => void) | undefined
 }
 
 export interface PublishOptions {

@@ -32,8 +32,8 @@ import type { Destination, Source } from '../runtime/ends.ts'
 import { lastingName } from '../runtime/lasting-name.ts'
 import type { ExchangeSubscription } from './exchange-subscription.ts'
 import { sectionEdits } from './section-edits.ts'
-import { maySkip, withPlace, withStart } from './stream-place.ts'
-import type { StreamProgress } from './stream-progress.ts'
+import { asResuming, maySkip, placeNameOf, withPlace, withStart } from './stream-place.ts'
+import type { Listeners, StreamProgress } from './stream-progress.ts'
 
 export interface OpenedSource {
   readonly source: Source
@@ -68,8 +68,8 @@ export async function openSource(
   const names = [name, vhost, uri.shown, uri.user, uri.query.get('hostname')]
   if (end.protocol === 'amqp10') {
     const { address } = end
-    const source = await progress.open(attempt, [...names, address], (offset, onRefused) =>
-      openAmqp10Source(attempt, uri, { address, ackMode, prefetch, offset, onRefused }),
+    const source = await progress.open(attempt, [...names, address], (start, listeners) =>
+      openAmqp10Source(attempt, uri, { address, ackMode, prefetch, start, ...listeners }),
     )
     return { source, messages: 0 }
   }
@@ -86,12 +86,26 @@ export async function openSource(
   const identity = [uri.host === '' ? '' : await lastingName(attempt.host), vhost, name]
   const { isWarren } = client
   const args = isWarren ? withPlace(end.consumerArguments, identity) : end.consumerArguments
-  const open = (offset?: number, onRefused?: (text: string) => void): Promise<Source> => {
-    const table = [...withStart(args, offset), ...patience]
-    return client.openSource({ queue, tag, prefetch, ackMode, arguments: table, onRefused })
-  }
-  const isFollowed = end.queue !== undefined && maySkip(args, isWarren)
-  const source = await (isFollowed ? progress.open(attempt, [...names, queue], open) : open())
+  const open = (table: FieldTable, listeners?: Listeners): Promise<Source> =>
+    client.openSource({
+      queue,
+      tag,
+      prefetch,
+      ackMode,
+      arguments: [...table, ...patience],
+      ...listeners,
+    })
+  const placeName = isWarren ? placeNameOf(args) : undefined
+  let source: Source
+  if (end.queue !== undefined && placeName !== undefined)
+    source = await progress.openNamed(attempt, placeName, (resumes, listeners) =>
+      open(resumes ? asResuming(args) : args, listeners),
+    )
+  else if (end.queue !== undefined && maySkip(args))
+    source = await progress.open(attempt, [...names, queue], (start, listeners) =>
+      open(withStart(args, start), listeners),
+    )
+  else source = await open(args)
   return { source, messages, client }
 }
 

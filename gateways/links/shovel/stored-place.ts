@@ -14,9 +14,16 @@ export interface Head {
   readonly digest: string
 }
 
+/** When the source first accepted a consumer of the shovel, and the name under which it stores its place, if any. */
+interface Beginning {
+  readonly at: number
+  readonly name: string
+}
+
 interface Row {
   readonly streams: readonly string[]
-  readonly offset: number
+  readonly offset: number | undefined
+  readonly beginning?: Beginning | undefined
   /** With the arguments of the consumer that has seen it, since a filter changes which message that is. */
   readonly head?: Head | undefined
   readonly seenBy?: string
@@ -27,6 +34,7 @@ const writeIntervalMs = 1000
 
 export class StoredPlace {
   head: Head | undefined
+  beginning: Beginning | undefined
   private readonly row: StoredRow<Row>
   private readonly seenBy: string
   private readonly streams: readonly string[]
@@ -52,6 +60,7 @@ export class StoredPlace {
     this.isLoaded = true
     if (row?.streams.some((stream) => this.streams.includes(stream))) {
       if (row.seenBy === this.seenBy) this.head = row.head
+      this.beginning = row.beginning
       this.set(row.offset)
     }
     return this.offset
@@ -65,6 +74,21 @@ export class StoredPlace {
     if (this.timer === undefined) this.writeAndWait()
   }
 
+  begin(beginning: Beginning): void {
+    if (this.beginning?.name === beginning.name) return
+    this.beginning = beginning
+    this.isChanged = true
+    void this.flush()
+  }
+
+  /** The source is no stream. */
+  clear(): void {
+    this.isChanged ||= this.offset !== undefined || this.beginning !== undefined
+    this.offset = undefined
+    this.beginning = undefined
+    void this.flush()
+  }
+
   /** It is written with the next flush. */
   setHead(head: Head): void {
     this.head = head
@@ -73,11 +97,13 @@ export class StoredPlace {
 
   /** Resolves when the last change is on disk. */
   flush(): Promise<unknown> {
-    const { head, isChanged, offset, seenBy, streams } = this
+    const { beginning, head, isChanged, offset, seenBy, streams } = this
     this.isChanged = false
     if (isChanged)
       this.lastWrite = this.row.write(
-        offset === undefined ? undefined : { streams, offset, head, seenBy },
+        (offset ?? beginning) === undefined
+          ? undefined
+          : { streams, offset, beginning, head, seenBy },
       )
     return this.lastWrite
   }

@@ -24,17 +24,31 @@ export function withPlace(args: FieldTable, identity: readonly unknown[]): Field
   return [...args, [nameKey, textField(`shovel-${hash.slice(0, 32)}`)]]
 }
 
-/** Whether the next consumer of a stream with these arguments may begin later than this one has ended. */
-export function maySkip(args: FieldTable, isWarren: boolean): boolean {
-  if (isWarren && fieldOf(args, nameKey) !== undefined) return false
+/** Whether the next consumer of a stream that stores no place may begin later than this one has ended. */
+export function maySkip(args: FieldTable): boolean {
   const start = fieldOf(args, offsetName)
   return textOf(start) !== 'first' && (integerOf(start) ?? -1) < 0
 }
 
-/** Replaces the start in the arguments of a consumer, unless `offset` is undefined. */
-export function withStart(args: FieldTable, offset: number | undefined): FieldTable {
-  if (offset === undefined) return args
-  return [...args.filter(([key]) => key !== offsetName), [offsetName, longField(offset)]]
+/** The name under which a stream of Warren stores the place of this consumer. */
+export function placeNameOf(args: FieldTable): string | undefined {
+  return textOf(fieldOf(args, nameKey))
+}
+
+/** Tells a stream of Warren that the consumer has had a place. If it has none, the stream was made anew. */
+export function asResuming(args: FieldTable): FieldTable {
+  return [...args, ['x-stream-consumer-resumes', { type: 't', value: true }]]
+}
+
+/** Replaces the start in the arguments of a consumer by an offset, or one that moves with the time by a time. */
+export function withStart(args: FieldTable, start: number | Date | undefined): FieldTable {
+  if (start === undefined) return args
+  if (start instanceof Date && fieldOf(args, offsetName)?.type === 'T') return args
+  const field: FieldValue =
+    start instanceof Date
+      ? { type: 'T', value: Math.floor(start.getTime() / 1000) }
+      : longField(start)
+  return [...args.filter(([key]) => key !== offsetName), [offsetName, field]]
 }
 
 /**

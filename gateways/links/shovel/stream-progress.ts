@@ -7,14 +7,17 @@
 
 import { createHash } from 'node:crypto'
 import { integerOf } from '../../../shared/message/value.ts'
+import type { ConsumeOptions } from '../ends/broker-client.ts'
 import type { Attempt } from '../runtime/attempt.ts'
 import type { Source } from '../runtime/ends.ts'
 import type { LinkMessage } from '../runtime/message.ts'
 import type { Head, StoredPlace } from './stored-place.ts'
 import { isOffsetRefusal, offsetHeaderOf } from './stream-place.ts'
 
-/** Opens the source at `offset`, or where the definition says if that is undefined. */
-type Open = (offset: number | undefined, onRefused: (text: string) => void) => Promise<Source>
+export type Listeners = Pick<ConsumeOptions, 'onRefused' | 'onStarted'>
+
+/** Opens the source at an offset or a time, or where the definition says if `start` is undefined. */
+type Open = (start: number | Date | undefined, listeners: Listeners) => Promise<Source>
 
 export class StreamProgress {
   private readonly place: StoredPlace
@@ -35,15 +38,36 @@ export class StreamProgress {
     const looksFirst = offset !== undefined && !this.isChecked && this.isSettling
     this.isChecked = false
     attempt.defer(() => this.place.flush())
+    // No offset is known before the first message, so until then the shovel goes on at the time when it began.
+    const { beginning } = this.place
+    const start = looksFirst ? 0 : (offset ?? (beginning && new Date(beginning.at)))
+    const at = attempt.host.wall()
+    const onStarted = (): void => {
+      if (!this.isQueue) this.place.begin({ at, name: '' })
+    }
     // Messages keep their offsets on the way from a stream to a queue, which refuses a consumer that names one.
-    const source = await open(looksFirst ? 0 : offset, (text) => {
-      if (offset === undefined || !isOffsetRefusal(text, names)) return
+    const onRefused = (text: string): void => {
+      if (start === undefined || !isOffsetRefusal(text, names)) return
       this.onQueue()
       attempt.end('stopped')
-    })
+    }
+    const source = await open(start, { onRefused, onStarted })
     if (offset !== undefined && !looksFirst)
       attempt.host.log.info(`${attempt.title} goes on at offset ${offset} of its source`)
     return this.follow(attempt, source, looksFirst)
+  }
+
+  /** For a stream that stores the place itself, under `name`. `open` hears whether it should have one. */
+  async openNamed(
+    attempt: Attempt,
+    name: string,
+    open: (resumes: boolean, listeners: Listeners) => Promise<Source>,
+  ): Promise<Source> {
+    const { place } = this
+    await place.read()
+    attempt.defer(() => place.flush())
+    const onStarted = (): void => place.begin({ at: attempt.host.wall(), name })
+    return open(place.beginning?.name === name, { onStarted })
   }
 
   private follow(attempt: Attempt, source: Source, looksFirst: boolean): Source {
@@ -95,7 +119,7 @@ export class StreamProgress {
 
   private onQueue(): void {
     this.isQueue = true
-    this.place.set(undefined)
+    this.place.clear()
   }
 }
 

@@ -135,8 +135,9 @@ export class Amqp091Source implements Source, ChannelUser {
 
   private call(method: Method): Promise<unknown> {
     const { connection } = this
-    return connection.call(messageChannel, method).catch((error) => {
-      if (method.kind === 'basic.consume') this.options.onRefused?.(messageOf(error))
+    const listener = method.kind === 'basic.consume' ? this.options : undefined
+    return connection.call(messageChannel, method).then(listener?.onStarted, (error) => {
+      listener?.onRefused?.(messageOf(error))
       connection.socket.attempt.fail(error)
     })
   }

@@ -46,7 +46,16 @@ export class Amqp10Connection implements ClientProtocol {
   /** The largest frame that may be sent. */
   frameMax: number = frameMaxLeast
   private readonly decoder: FrameDecoder = new FrameDecoder(frameMaxWanted, FrameType.sasl)
-  private link: { user: SessionUser; fields: AttachFields; onAttached: () => void } | undefined
+  /** Whether the other side has said that it is RabbitMQ or Warren. */
+  private isLikeRabbit = false
+  private link:
+    | {
+        user: SessionUser
+        fields: AttachFields
+        forRabbit: Partial<AttachFields>
+        onAttached: () => void
+      }
+    | undefined
   private promisedMs = 0
   private isClosing = false
 
@@ -54,11 +63,18 @@ export class Amqp10Connection implements ClientProtocol {
     this.socket = socket
   }
 
-  /** Does the whole handshake. If that is refused, the attempt fails and this never resolves. */
-  async attach(user: SessionUser, fields: AttachFields): Promise<void> {
+  /**
+   * Does the whole handshake. If that is refused, the attempt fails and this never resolves. `forRabbit` replaces
+   * fields if the other side is RabbitMQ or Warren.
+   */
+  async attach(
+    user: SessionUser,
+    fields: AttachFields,
+    forRabbit: Partial<AttachFields> = {},
+  ): Promise<void> {
     const { attempt, uri } = this.socket
     await new Promise<void>((onAttached) => {
-      this.link = { user, fields, onAttached }
+      this.link = { user, fields, forRabbit, onAttached }
       if (uri.query.get('sasl') === 'none') this.sendOpen()
       else this.sendHeader(FrameType.sasl)
     })
@@ -98,11 +114,15 @@ export class Amqp10Connection implements ClientProtocol {
       const offered = frame.maxFrameSize ?? frameMaxWanted
       this.frameMax = Math.max(frameMaxLeast, Math.min(offered, frameMaxWanted))
       this.promisedMs = frame.idleTimeOut ?? 0
+      this.isLikeRabbit = (frame.properties ?? []).some(
+        ([, value]) => 'value' in value && ['RabbitMQ', 'Warren'].includes(value.value as string),
+      )
       const windows = { incomingWindow: sessionWindow, outgoingWindow: sessionWindow }
       this.send('begin', { nextOutgoingId: 0, ...windows })
     } else if (frame.kind === 'begin') {
       link.user.onBegin(frame)
-      this.send('attach', { name: socket.attempt.title, handle: 0, ...link.fields })
+      const fields = { ...link.fields, ...(this.isLikeRabbit && link.forRabbit) }
+      this.send('attach', { name: socket.attempt.title, handle: 0, ...fields })
     } else if (frame.kind === 'attach') {
       // A refusal has no terminus, and a detach with the reason follows.
       if ((link.fields.role ? frame.source : frame.target) === undefined) return

@@ -23,10 +23,11 @@ import { openSocket } from '../client-socket.ts'
 import type { SessionUser } from './connection.ts'
 import { Amqp10Connection, durableTerminus, SndSettleMode, sessionWindow } from './connection.ts'
 
-export interface ReceiveOptions extends Pick<ConsumeOptions, 'ackMode' | 'prefetch' | 'onRefused'> {
+export interface ReceiveOptions
+  extends Pick<ConsumeOptions, 'ackMode' | 'prefetch' | 'onRefused' | 'onStarted'> {
   readonly address: string
   /** Where to begin in a stream, if not at its end. */
-  readonly offset?: number | undefined
+  readonly start?: number | Date | undefined
 }
 
 export async function openAmqp10Source(
@@ -36,23 +37,27 @@ export async function openAmqp10Source(
 ): Promise<Source> {
   const connection = await openSocket(attempt, uri, (socket) => new Amqp10Connection(socket))
   const source = new Amqp10Source(connection, options)
-  await connection.attach(source, {
+  const { address, start } = options
+  const from = (place: ReceiveOptions['start']) =>
+    composite('source', { address: utf8(address), durable: durableTerminus, ...filterOf(place) })
+  const fields = {
     role: true,
     sndSettleMode: options.ackMode === 'no-ack' ? SndSettleMode.settled : SndSettleMode.unsettled,
-    source: composite('source', {
-      address: utf8(options.address),
-      durable: durableTerminus,
-      ...filterOf(options),
-    }),
+    // Only a broker that has given an offset is known to have streams. Others may refuse the filter.
+    source: from(start instanceof Date ? undefined : start),
     target: composite('target', {}),
-  })
+  }
+  await connection.attach(source, fields, { source: from(start) })
+  options.onStarted?.()
   return source
 }
 
-function filterOf({ offset }: ReceiveOptions): { filter?: AmqpMap } {
-  if (offset === undefined) return {}
+function filterOf(start: ReceiveOptions['start']): { filter?: AmqpMap } {
+  if (start === undefined) return {}
+  const value =
+    start instanceof Date ? ({ type: 'timestamp', value: start.getTime() } as const) : ulong(start)
   const descriptor = symbol('rabbitmq:stream-offset-spec')
-  return { filter: [[descriptor, { type: 'described', descriptor, value: ulong(offset) }]] }
+  return { filter: [[descriptor, { type: 'described', descriptor, value }]] }
 }
 
 const outcomes: Readonly<Record<Settlement, number>> = {

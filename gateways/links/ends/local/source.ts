@@ -43,14 +43,14 @@ export class LocalSource implements Source, DeliveryEvents {
 
   start(sink: MessageSink): void {
     const { channel, connection } = this
-    const { ackMode, onRefused, ...options } = this.options
+    const { ackMode, onRefused, onStarted, ...options } = this.options
     const consumer = channel.addConsumer(this)
     this.sink = sink
     this.consumer = consumer
     const flags = { noAck: ackMode === 'no-ack', exclusive: false }
     const op = { op: 'consume', channel: channel.slot, consumer, ...options, ...flags } as const
     channel.request(this.shard, op, ({ error }) => {
-      if (error === undefined) return
+      if (error === undefined) return onStarted?.()
       if (!error.isElsewhere) {
         onRefused?.(error.text)
         return connection.fail(error.text)
