@@ -217,6 +217,34 @@ describe.each(['internal', 'oauth2', 'ldap', 'http'])(
   },
 )
 
+describe("the page's token", () => {
+  const send = async (token: string, method = 'GET', path = '/whoami') =>
+    admin.send(method, path, undefined, { authorization: `Bearer ${token}` })
+  const tokenOf = async (username: string): Promise<string> =>
+    (await admin.logIn(username, 'secret')).body.token.value
+
+  it.each(['ldap', 'http'])('has the rights of a user of %s, until the logout', async (backend) => {
+    const name = `${backend}.nothing`
+    expect((await admin.logIn(name, 'wrong')).status).toBe(401)
+    const [token, outsider] = [await tokenOf(name), await tokenOf(`${backend}.vhost`)]
+    expect(Buffer.from(token, 'base64url').includes('secret')).toBe(false)
+    expect((await send(token)).body).toMatchObject({ name, tags: ['management'] })
+    expect((await send(token, 'GET', '/queues/%2F')).status).toBe(200)
+    expect((await send(token, 'GET', '/users')).status).toBe(401)
+    expect((await send(outsider, 'GET', '/queues/%2F')).status).toBe(401)
+    await send(token, 'DELETE', '/login')
+    expect([(await send(token)).status, (await send(outsider)).status]).toEqual([401, 200])
+  })
+
+  it('counts only while the web service accepts the password', async () => {
+    const token = await tokenOf('http.write')
+    override = () => 'deny'
+    expect((await send(token)).status).toBe(401)
+    override = undefined
+    expect((await send(token)).status).toBe(200)
+  })
+})
+
 it('a backend is asked before bindings are listed over AMQP 1.0', async () => {
   const peer = await Amqp10Peer.open(broker, { user: 'http.nothing', password: 'secret' })
   await peer.begin()
