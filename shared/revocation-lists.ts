@@ -1,4 +1,5 @@
-// When the revocation lists of a node expire. From then on, all clients of their authority are refused.
+// Whom the revocation lists of a node name, and when they expire. From then on, all clients of their authority are
+// refused.
 
 import { Buffer } from 'node:buffer'
 import { pemBlocks } from './certificates.ts'
@@ -41,10 +42,7 @@ function readLists(file: string, text: string): ListExpiry[] {
   const byIssuer = new Map<string, ListExpiry>()
   for (const pem of pemBlocks(text, 'X509 CRL')) {
     try {
-      const bytes = Buffer.from(pem.split('-----')[2] ?? '', 'base64')
-      const fields = new DerReader(bytes).enter().enter()
-      fields.skipIf(Tag.integer)
-      const [_algorithm, issuer] = [fields.take(), fields.take().toString('hex')]
+      const { fields, issuer } = openList(pem)
       const [issuedAt = 0, expiry = Number.POSITIVE_INFINITY] = [
         fields.takeTime(),
         fields.takeTime(),
@@ -57,4 +55,31 @@ function readLists(file: string, text: string): ListExpiry[] {
     }
   }
   return [...byIssuer.values()].sort((a, b) => a.expiry - b.expiry)
+}
+
+/** Returns a test of whether the lists name a certificate, which is given in DER format. */
+export function revokedBy(lists: readonly string[]): (certificate: Buffer) => boolean {
+  const serials = new Map<string, Set<string>>()
+  for (const { fields, issuer } of lists.map(openList)) {
+    const [_issuedAt, _expiry] = [fields.takeTime(), fields.takeTime()]
+    if (!fields.isAt(Tag.sequence)) continue
+    const revoked = serials.get(issuer) ?? new Set()
+    serials.set(issuer, revoked)
+    for (const entries = fields.enter(); !entries.isAtEnd;)
+      revoked.add(entries.enter().take(Tag.integer).toString('hex'))
+  }
+  return (certificate) => {
+    const fields = new DerReader(certificate).enter().enter()
+    fields.skipIf(Tag.version)
+    const [serial, _algorithm, issuer] = [fields.take(Tag.integer), fields.take(), fields.take()]
+    return serials.get(issuer.toString('hex'))?.has(serial.toString('hex')) === true
+  }
+}
+
+/** `fields` are those behind the issuer. */
+function openList(pem: string): { readonly fields: DerReader; readonly issuer: string } {
+  const fields = new DerReader(Buffer.from(pem.split('-----')[2] ?? '', 'base64')).enter().enter()
+  fields.skipIf(Tag.integer)
+  const [_algorithm, issuer] = [fields.take(), fields.take().toString('hex')]
+  return { fields, issuer }
 }

@@ -1,5 +1,5 @@
 // Gives a TLS server its certificates, and new ones when their files change. Connections that are open
-// are not affected by that, except those of HTTPS (see trust-changes.ts).
+// are not affected by that, except revoked ones and those of HTTPS (see trust-changes.ts).
 
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
@@ -11,6 +11,7 @@ import { checkReplacement } from '../../shared/tls-check.ts'
 import { distinguishedName } from './certificate.ts'
 import type { TlsPlan } from './listener-plan.ts'
 import { OcspStaple } from './ocsp-staple.ts'
+import { RevokedClients } from './revoked-clients.ts'
 import type { SocketHolds } from './socket-holds.ts'
 import type { TlsFiles } from './tls-files.ts'
 import { readTlsFiles, stampOf } from './tls-files.ts'
@@ -40,6 +41,7 @@ export class ListenerTls {
     Socket,
     { address: string; subject?: string | undefined }
   >()
+  private readonly revoked = new RevokedClients((socket) => this.refuse(socket, 'CERT_REVOKED'))
   private readonly log: Log
   private readonly holds: SocketHolds
   private server: Server | undefined
@@ -113,6 +115,7 @@ export class ListenerTls {
   watch(socket: TLSSocket, address: string): void {
     this.clients.set(socket, { address })
     if (!this.plan.verifyPeer) return
+    if (this.plan.crlFile && this.onTrustChange === undefined) this.revoked.watch(socket)
     // This has to run before the server's own listener, which closes the socket if it refuses the certificate.
     socket.prependOnceListener('secure', () => {
       this.clients.set(socket, { address, subject: socket.getPeerX509Certificate()?.subject })
@@ -142,7 +145,9 @@ export class ListenerTls {
       // This also changes the keys of session tickets, so a revoked client cannot resume its session.
       this.server?.setSecureContext(this.files.main.options)
       this.log.info('TLS certificate files read again')
-      if (trustOf(this.files) !== trust) this.onTrustChange?.()
+      if (trustOf(this.files) === trust) return
+      this.onTrustChange?.()
+      this.revoked.check([this.files.main.options.crl ?? []].flat().map(String))
     } catch (error) {
       this.logUnusable(error as Error)
     }

@@ -239,11 +239,18 @@ describe('a TLS listener', () => {
       const ways = [kim, { ...kim, servername: 'eu.shop.example' }, { ...kim, session }]
       for (const way of ways) expect(await ask(dialTls(way))).toBe('hi tls')
       expect((sockets.at(-1) as TLSSocket).isSessionReused()).toBe(true)
+      const open = [first, ...sockets]
+      const anonymous = isRequired ? undefined : dialTls()
+      if (anonymous) await ask(anonymous)
+      certificates.writeRevocations(false)
+      listener.reloadTls()
+      expect(await ask(first)).toBe('hi tls')
       certificates.writeRevocations(true)
       listener.reloadTls()
+      await expect.poll(() => open.filter((each) => !each.destroyed).length).toBe(0)
+      if (anonymous) expect(await ask(anonymous)).toBe('hi tls')
       for (const way of ways) expect(await ask(dialTls(way))).toBe('closed')
       await eventually('the reason is logged', () => lines.join().includes('CERT_REVOKED'))
-      expect(await ask(first)).toBe('hi tls')
     },
   )
 
