@@ -30,7 +30,7 @@ import { openThreadStorage } from '../store/files/thread-storage.ts'
 import type { ChangesPart } from '../store/metadata/metadata-mail.ts'
 import { NoMetadata } from '../store/metadata/metadata-store.ts'
 import { ShardStore } from '../store/shard-store.ts'
-import { generationBytes } from '../store/wal/wal-log.ts'
+import { generationBytes } from '../store/wal/generations.ts'
 import { Shard } from './shard.ts'
 
 /** An idle shard rests at most this long, and then looks for slabs that can be used again. */

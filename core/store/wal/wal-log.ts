@@ -38,13 +38,13 @@ import {
   targetsMax,
   timedTargetWords,
   trackingWords,
-  walFileBytes,
 } from '../format/wal-format.ts'
 import { levelKey, WalQueue } from '../format/wal-queue.ts'
 import { Segments } from '../segments/segments.ts'
 import type { ShardStreams, StreamAppender } from '../streams/shard-streams.ts'
 import { Checkpoint } from './checkpoint.ts'
 import { EarlyRemovals } from './early-removals.ts'
+import { Generations } from './generations.ts'
 import { RingOverflow } from './ring-overflow.ts'
 
 export interface WalLogParts {
@@ -81,12 +81,6 @@ export interface LogStart {
 }
 
 /**
- * A new generation begins when the records of the current one reach this size. It is about half a
- * file, some 450 000 small messages. A whole file would be too much, because waiting messages can
- * leave memory only after their generation has ended.
- */
-export const generationBytes: number = walFileBytes / 2 - 2 * 1024 * 1024
-/**
  * The number by which the slab reclaimer knows the ring to the log thread. Links to gateways have
  * numbers from 1 up, and links to other shards from -1 down.
  */
@@ -114,21 +108,12 @@ export class WalLog implements Log, StreamAppender {
   private atomicDepth = 0
   /** Segments may still hold records of deleted journals below this position. */
   private deletedJournalsEnd = 0
-  /** By generation, the ids of the queues that it is the last to name. */
-  private readonly goneIds: Map<number, number[]> = new Map()
   /** Records that wait for the end of the fan-out (see `Log.beginFanOut`). */
   private readonly deferred: (readonly number[])[] = []
-  private generation: number
-  private generationSize: number
-  private readonly generationBytes: number
+  private readonly generations: Generations
   private readonly staysSmall: WalLogParts['staysSmall']
   private readonly unsynced: BytesAhead
   private readonly arena: Arena
-  /**
-   * Messages leave memory only when their generation is retired, while the next one fills. So neither a generation nor
-   * what waits for a sync may be larger than this part of the memory that is free.
-   */
-  private memoryShare = Number.POSITIVE_INFINITY
   /** Tells gateways how far the log is synced (see CommitProgress). */
   private readonly progress: Int32Array
   /** In this turn somebody was refused by `hasRoom`, and tries again after the next commit. */
@@ -187,10 +172,7 @@ export class WalLog implements Log, StreamAppender {
       onSegment: (generation, number) =>
         this.put([LogRecord.segment, generation, number], segmentWords),
       onDead: (generation, number) => this.sayDropped(generation, number),
-      onRetired: (retired) => {
-        // The files of the generation that was just retired may not be gone yet.
-        for (const each of this.goneIds.keys()) if (each < retired) this.goneIds.delete(each)
-      },
+      onRetired: (retired) => this.generations.onRetired(retired),
       onLost: (queue, from, count, missing) => {
         this.settle(queue, from, count)
         parts.onLost(queue.queue, missing)
@@ -208,9 +190,7 @@ export class WalLog implements Log, StreamAppender {
     this.flushes = 0
     this.overflow = new RingOverflow(ring)
     this.earlyRemovals = new EarlyRemovals(parts.requests)
-    this.generation = 0
-    this.generationSize = 0
-    this.generationBytes = parts.generationBytes
+    this.generations = new Generations(parts.generationBytes)
     this.staysSmall = parts.staysSmall
     this.checkpoint = undefined
     this.committedUpTo = 0
@@ -228,8 +208,7 @@ export class WalLog implements Log, StreamAppender {
    * files that recovery has read can be retired. `ids` are those that these files name.
    */
   start(at: LogStart, wasTracked: boolean, ids: number[]): void {
-    this.generation = at.generation
-    this.goneIds.set(at.generation - 1, ids)
+    this.generations.startAt(at.generation, ids)
     const { file, sequence, first, generation } = at
     const open = [LogRecord.open, file, lowWord(sequence), highWord(sequence), generation]
     this.put([...open, lowWord(first), highWord(first)], openWords)
@@ -284,20 +263,14 @@ export class WalLog implements Log, StreamAppender {
       this.queues.delete(levelKey(queue, level.base))
     }
     this.settles++
-    this.noteGone(queue)
+    this.generations.onQueueDeleted(queue)
     this.put([LogRecord.queueDeleted, queue], queueDeletedWords)
-  }
-
-  private noteGone(queue: number): void {
-    this.goneIds.getOrInsertComputed(this.generation, () => []).push(queue)
-    // So queues that come and go without messages end a generation too, and the list stays short.
-    this.generationSize += deletionBytes
   }
 
   /** The ids that the files of the log may name. */
   ids(): number[] {
     const open = this.queues.values().map(({ queue }) => queue)
-    return [...open, ...[...this.goneIds.values()].flat()]
+    return [...open, ...this.generations.deletedIds()]
   }
 
   hasRoom(extents: number, queues: number): boolean {
@@ -306,7 +279,7 @@ export class WalLog implements Log, StreamAppender {
     // A message for more than `targetsMax` queues takes several enqueue records.
     const wanted = words + Math.ceil(queues / targetsMax) * 1024
     // The commit that has woken the shard is otherwise seen only at the end of this turn.
-    const bytesMax = Math.min(unsyncedBytesMax, this.memoryShare)
+    const bytesMax = Math.min(unsyncedBytesMax, this.generations.memoryShare)
     if (this.unsynced.bytes > bytesMax) this.unsynced.release(this.ring.releasedTotal())
     const has = this.drained() && this.unsynced.bytes <= bytesMax && this.hasWords(wanted)
     if (has) return true
@@ -360,7 +333,7 @@ export class WalLog implements Log, StreamAppender {
       to[index + size - 1] = highWord(expiry)
     }
     const bytes = (enqueueHeadWords + timedTargetWords) * 4 + this.messages.entrySize(row)
-    this.generationSize += bytes
+    this.generations.size += bytes
     const total = this.commitEntry(size, index + enqueueEntryAt, bytes)
     // Targets must reach the log thread together with their message, which `overflow` does not promise.
     if (this.overflow.isEmpty) this.openRow = row
@@ -456,7 +429,7 @@ export class WalLog implements Log, StreamAppender {
     // A message that is not in the log does not survive a restart, so its history is not logged
     // either.
     if (!(log as WalQueue).alive.has(position)) return
-    this.generationSize += markWords * 4
+    this.generations.size += markWords * 4
     this.putOrDefer([LogRecord.mark, log.queue, lowWord(position), highWord(position), word])
   }
 
@@ -477,7 +450,7 @@ export class WalLog implements Log, StreamAppender {
   annotate(log: QueueLog, position: number, table: Uint8Array): void {
     if (!(log as WalQueue).alive.has(position)) return
     const record = [LogRecord.annotate, ...annotateRecord(log.queue, position, table)]
-    this.generationSize += record.length * 4
+    this.generations.size += record.length * 4
     this.put(record, record.length)
   }
 
@@ -519,7 +492,7 @@ export class WalLog implements Log, StreamAppender {
     this.openRow = -1
     this.openSettle = -1
     if (this.drained()) this.overflow.keepsAtomic = false
-    this.memoryShare = Math.max(memoryShareMin, this.arena.freeBytes() / 6)
+    this.generations.onFreeMemory(this.arena.freeBytes())
     if (this.checkpoint === undefined && this.isRollDue()) this.roll()
     if (this.checkpoint !== undefined) this.stepCheckpoint(this.checkpoint)
     const busy = this.ring.publish()
@@ -594,7 +567,7 @@ export class WalLog implements Log, StreamAppender {
     }
     ring.commit(size)
     this.openTargets++
-    this.generationSize += timedTargetWords * 4
+    this.generations.size += timedTargetWords * 4
     return true
   }
 
@@ -604,7 +577,7 @@ export class WalLog implements Log, StreamAppender {
 
   private openNewSettle(queue: number, from: number, count: number): void {
     const { ring } = this
-    this.generationSize += settleWords * 4
+    this.generations.size += settleWords * 4
     this.quietSettles++
     const index = this.overflow.isEmpty && !this.isInFanOut ? ring.reserve(settleWords) : -1
     if (index < 0) {
@@ -658,17 +631,14 @@ export class WalLog implements Log, StreamAppender {
   }
 
   private isRollDue(): boolean {
-    if (this.generationSize >= this.memoryShare) return true
-    if (this.staysSmall?.() !== true) return this.generationSize >= this.generationBytes
-    if (this.generationSize >= this.generationBytes / 8) return true
-    return !this.isFailing() && this.segments.wantsRetirement(this.settles)
+    const isSpaceShort = this.staysSmall?.() === true
+    if (this.generations.isFull(isSpaceShort)) return true
+    return isSpaceShort && !this.isFailing() && this.segments.wantsRetirement(this.settles)
   }
 
   private roll(): void {
-    const ended = this.generation
-    this.generation++
-    this.generationSize = 0
-    this.put([LogRecord.roll, this.generation], rollWords)
+    const ended = this.generations.roll()
+    this.put([LogRecord.roll, this.generations.current], rollWords)
     this.checkpoint = this.checkpointOf(ended)
   }
 
@@ -713,8 +683,6 @@ export class WalLog implements Log, StreamAppender {
  * publishes and acknowledgements.
  */
 const checkpointRoom = 16 * 1024
-/** What the deletion of a queue counts towards the size of a generation. */
-const deletionBytes = 128
 /** With more settle records than this, `flush` wakes the log thread for them alone. */
 const quietSettlesMax = 200
 /**
@@ -727,7 +695,5 @@ const unsyncedBytesMax: number = 32 * 1024 * 1024
  * They would otherwise hold up all that is behind them: logins, acknowledgements, and the purge that makes room.
  */
 const failingBytesMax: number = 256 * 1024 * 1024
-/** Each generation costs a checkpoint and a file. */
-const memoryShareMin: number = 2 * 1024 * 1024
 /** A busy shard looks for segments to delete only once in this many flushes. */
 const flushesPerCollect = 256
