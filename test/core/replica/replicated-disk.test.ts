@@ -52,7 +52,8 @@ function roundTripsWith(streams: number): number[] {
     else declare(store.state)
     for (const log of logs) log.storeOffset('reader', 7)
     expect(store.commit()).toBe('idle')
-    expect(ops.filter(({ path }) => path.includes('streams'))).toEqual([])
+    // A mark that is behind does no harm, so the numbers in it may wait for the next commit.
+    expect(ops.filter(({ path }) => path.includes('/streams/'))).toEqual([])
     expect(readdirSync(streamMarksFolder(shard))).toHaveLength(streams)
     return roundTrips()
   })

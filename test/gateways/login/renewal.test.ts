@@ -47,6 +47,7 @@ test.each(['http', 'ldap'])(
         : [
             `servers.1=127.0.0.1:${port}`,
             'use_ssl=true',
+            'queries.vhost_access={constant, true}',
             withVariables('user_dn_pattern=cn=$username,o=test'),
           ]
     const tlsSettings = Object.entries({ certfile, keyfile, cacertfile: files.caFile }).map(

@@ -101,6 +101,15 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     group: 'refusals',
+    subject: "A policy for names beyond a policymaker's permissions",
+    rabbitmq: 'is set',
+    warren: '400, unless `management.check_policy_permissions = false`',
+    reason: 'it could drop or divert the messages of any queue',
+    requests: /as policymaker (PUT|DELETE) \/policies\/shop\/p/,
+    where: /^status$/,
+  },
+  {
+    group: 'refusals',
     subject: 'Texts of refusals',
     rabbitmq: 'terms of Erlang, and lists of them',
     warren: 'the same texts where they are sentences, else our own',

@@ -382,7 +382,7 @@ describe('transactions', () => {
     rig.forget()
     rig.send(1, 'basic.ack', { deliveryTag: 5 })
     rig.send(1, 'basic.recover', { requeue: true })
-    expect(rig.ofType(Record.settle)).toEqual([[1, 5, Outcome.requeue, 0]])
+    expect(rig.ofType(Record.settle)).toEqual([[1, 5, Outcome.handBack, 0]])
     rig.send(1, 'basic.ack', { deliveryTag: 5 })
     expect(rig.names()).toEqual(['basic.recover-ok', 'channel.close'])
   })
