@@ -85,6 +85,8 @@ export type ControlOp =
       /** Set if the login was that of an internal user, see `UserRecord`. */
       readonly incarnation?: string | undefined
       readonly vhost: string
+      /** What the client calls the connection, for operators. */
+      readonly givenName?: string | undefined
       /** The MQTT client id: what `{client_id}` in topic permissions stands for. */
       readonly clientId?: string
       /** Undefined: AMQP 0-9-1, or something that counts as such. */
@@ -387,6 +389,8 @@ export type KeyValueOp =
       readonly isRepeated?: boolean
       /** For a write that only deletes: a row stays unless its value begins with these bytes, given for each row. */
       readonly ifHeads?: readonly Uint8Array[]
+      /** The same by the SHA-256 of the whole value. */
+      readonly ifDigests?: readonly Uint8Array[]
       /** A row that would exceed it is left out. All writes to such a table have to name it. */
       readonly quota?: RowQuota
     }
@@ -419,6 +423,8 @@ export type KeyValueOp =
       readonly bytesMax: number
       /** An answer ends before a larger value, or is `isTooLarge` if that comes first. The same minimum holds as above. */
       readonly valueBytesMax?: number
+      /** Only so many bytes of each value are wanted. The answer has their whole sizes. */
+      readonly headBytes?: number
     }
 
 /**

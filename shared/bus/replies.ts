@@ -100,6 +100,8 @@ export interface Replies {
   readonly keyValueScan: LargeVersion & {
     readonly rows: readonly (readonly [key: Uint8Array, value: Uint8Array])[]
     readonly next: Uint8Array | null
+    /** For `headBytes`. A node of an older version gives whole values instead. */
+    readonly sizes?: readonly number[]
     readonly isTooLarge?: true
     /** The key of the row that is too large, without the prefix. A node of an older version does not tell it. */
     readonly largeKey?: Uint8Array
