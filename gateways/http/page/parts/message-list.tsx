@@ -5,6 +5,7 @@ import { useState } from 'preact/hooks'
 import type { Arguments, ReadMessage } from '../api/types.ts'
 import { link } from '../app/router.ts'
 import { ArgumentList } from './arguments.tsx'
+import { areDeaths, Deaths } from './deaths.tsx'
 import { Name } from './name.tsx'
 import { bytes, clock } from './numbers.ts'
 import { Payload } from './payload.tsx'
@@ -87,7 +88,9 @@ function Message({ message, vhost }: MessageProps): VNode {
 }
 
 function Content({ message, vhost }: MessageProps): VNode {
-  const { headers = {}, ...properties } = message.properties
+  const { headers: all = {}, ...properties } = message.properties
+  const { 'x-death': deaths, ...others } = all as Arguments
+  const headers = areDeaths(deaths) ? others : (all as Arguments)
   return (
     <>
       <div class="columns">
@@ -115,13 +118,14 @@ function Content({ message, vhost }: MessageProps): VNode {
             <a href={wayOf(message, vhost)}>Show by which bindings it came here</a>
           )}
         </div>
-        {Object.keys(headers as object).length > 0 && (
+        {Object.keys(headers).length > 0 && (
           <div>
             <h3>Headers</h3>
-            <ArgumentList values={headers as Readonly<Record<string, unknown>>} />
+            <ArgumentList values={headers} />
           </div>
         )}
       </div>
+      {areDeaths(deaths) && <Deaths deaths={deaths} />}
       <Payload body={message} />
     </>
   )
