@@ -88,27 +88,16 @@ interface ConfirmProps {
 export function ConfirmButton(props: ConfirmProps): VNode {
   return (
     <DialogButton label={props.verb} title={props.question} tone="bad">
-      {(close) => <ConfirmForm {...props} close={close} />}
+      {(close) => <ConfirmForm {...props} act={() => props.act().then(close)} />}
     </DialogButton>
   )
 }
 
 /** What was typed is forgotten when the dialog closes. */
-function ConfirmForm({
-  act,
-  children,
-  close,
-  typed,
-  verb,
-}: ConfirmProps & { close(): void }): VNode {
+export function ConfirmForm({ act, children, typed, verb }: Omit<ConfirmProps, 'question'>): VNode {
   const [text, setText] = useState('')
   return (
-    <Form
-      verb={verb}
-      tone="bad"
-      isDisabled={typed !== undefined && text !== typed}
-      act={() => act().then(close)}
-    >
+    <Form verb={verb} tone="bad" isDisabled={typed !== undefined && text !== typed} act={act}>
       <div class="lost">{children}</div>
       {typed !== undefined && (
         <TextField label={`Type ${typed} to go on`} name="typed" onText={setText} />
