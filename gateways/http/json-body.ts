@@ -1,6 +1,7 @@
 // Reads a body as JSON. Refusals have RabbitMQ's texts.
 
 import { hasLoneSurrogate } from '../../shared/bytes/utf8.ts'
+import { parseWithBigints } from '../../shared/exact-json.ts'
 import { checkFieldNames, longNameProblem } from '../../shared/json-limits.ts'
 import { hashedLengthMax } from '../../shared/text-map.ts'
 import { badRequest } from './api-error.ts'
@@ -50,13 +51,21 @@ function checkTexts(value: unknown): void {
  */
 function parse(text: string): unknown {
   try {
-    return JSON.parse(text)
+    return parseMessage(text)
   } catch {
     const whole = text.replaceAll(/\\(.)/gs, (pair, character: string) =>
       '"\\/bfnrtu'.includes(character) ? pair : `\\${pair}`,
     )
-    return JSON.parse(whole)
+    return parseMessage(whole)
   }
+}
+
+/** In the `properties` of a message, whole numbers that would be rounded become bigints. Other fields expect none. */
+function parseMessage(text: string): unknown {
+  const body = JSON.parse(text)
+  if (body?.properties !== undefined)
+    body.properties = (parseWithBigints(text) as Json)['properties']
+  return body
 }
 
 /** Bodies go on to other threads, none of which may run out of stack or memory. */

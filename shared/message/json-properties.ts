@@ -1,7 +1,8 @@
 // The properties of a message as JSON, by the names of the HTTP API.
 
+import { longToJson } from '../exact-json.ts'
 import type { JsonObject } from './json-table.ts'
-import { tableToJson } from './json-table.ts'
+import { headersToJson } from './json-table.ts'
 import type { BasicProperties } from './properties.ts'
 
 type Kind = 'text' | 'integer' | 'table'
@@ -33,8 +34,8 @@ export function jsonOfProperties(properties: BasicProperties): JsonObject {
   for (const [json, name] of propertyFields) {
     const value = properties[name]
     if (value === undefined) continue
-    if (typeof value === 'object') found.push([json, tableToJson(value)])
-    else found.push([json, typeof value === 'bigint' ? Number(value) : value])
+    if (typeof value === 'object') found.push([json, headersToJson(value)])
+    else found.push([json, typeof value === 'bigint' ? longToJson(value) : value])
   }
   return Object.fromEntries(found)
 }

@@ -2,6 +2,7 @@
 // values get the types that RabbitMQ gives them: whole numbers are 64-bit, all others doubles.
 
 import { Buffer, isUtf8 } from 'node:buffer'
+import { longToJson } from '../exact-json.ts'
 import { FIELD_DEPTH_MAX } from './field-table.ts'
 import type { FieldEntry, FieldTable, FieldValue } from './value.ts'
 
@@ -21,7 +22,18 @@ export function isJsonObject(value: unknown): value is JsonObject {
 
 /** What JSON has no type for becomes a number or a text. */
 export function tableToJson(table: FieldTable): Record<string, unknown> {
-  return Object.fromEntries(table.map(([key, value]) => [key, fieldToJson(value)]))
+  return entriesToJson(table, Number)
+}
+
+/** As `tableToJson`, but whole numbers keep all their digits. The result is good only for `JSON.stringify`. */
+export function headersToJson(table: FieldTable): Record<string, unknown> {
+  return entriesToJson(table, longToJson)
+}
+
+type LongToJson = (value: bigint) => unknown
+
+function entriesToJson(table: FieldTable, ofLong: LongToJson): Record<string, unknown> {
+  return Object.fromEntries(table.map(([key, value]) => [key, fieldToJson(value, ofLong)]))
 }
 
 /**
@@ -57,6 +69,10 @@ function fieldFromJson(value: unknown, nulls: Nulls, depth: number): FieldValue 
   if (typeof value === 'string') return { type: 'S', value }
   if (typeof value === 'boolean') return { type: 't', value }
   if (typeof value === 'number') return fieldFromNumber(value)
+  if (typeof value === 'bigint')
+    return BigInt.asIntN(64, value) === value
+      ? { type: 'l', value }
+      : fieldFromNumber(Number(value))
   if (value === null || value === undefined) {
     if (nulls === 'refused') throw new JsonTableError('null_not_allowed')
     return { type: 'V', value: null }
@@ -70,12 +86,12 @@ function fieldFromJson(value: unknown, nulls: Nulls, depth: number): FieldValue 
   return { type: 'F', value: tableFromJson(value, 'a nested table', nulls, depth) }
 }
 
-function fieldToJson(field: FieldValue): unknown {
+function fieldToJson(field: FieldValue, ofLong: LongToJson): unknown {
   switch (field.type) {
     case 'A':
-      return field.value.map(fieldToJson)
+      return field.value.map((each) => fieldToJson(each, ofLong))
     case 'F':
-      return tableToJson(field.value)
+      return entriesToJson(field.value, ofLong)
     case 'D':
       return field.value.unscaled / 10 ** field.value.scale
     case 'S':
@@ -88,7 +104,7 @@ function fieldToJson(field: FieldValue): unknown {
     case 'V':
       return null
     default:
-      return typeof field.value === 'bigint' ? Number(field.value) : field.value
+      return typeof field.value === 'bigint' ? ofLong(field.value) : field.value
   }
 }
 

@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { lookup } from 'node:dns'
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http'
 import { request as httpRequest } from 'node:http'
+import { parseKeepingLongs } from '../../../shared/exact-json.ts'
 import { CliError, exitCodes } from '../errors.ts'
 import type { Endpoint } from './local-token.ts'
 import { readLocalToken } from './local-token.ts'
@@ -223,7 +224,9 @@ export class Api {
 export type Item = Readonly<Record<string, unknown>>
 
 export function isItem(value: unknown): value is Item {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
+  return (
+    typeof value === 'object' && value !== null && !Array.isArray(value) && !JSON.isRawJSON(value)
+  )
 }
 
 /** RabbitMQ gives some reasons as Erlang terms, in which texts are lists of character codes. */
@@ -242,7 +245,7 @@ async function readAnswer(response: IncomingMessage): Promise<Answer> {
 
 function parse(text: string): unknown {
   try {
-    return JSON.parse(text)
+    return parseKeepingLongs(text)
   } catch {
     return text
   }

@@ -10,7 +10,7 @@ export function cellText(value: unknown, column: string): string {
   if (value === undefined || value === null) return ''
   if (amqpTables.has(column)) return term(Array.isArray(value) && value.length === 0 ? {} : value)
   if (Array.isArray(value)) return `[${value.map((each) => cellText(each, '')).join(', ')}]`
-  if (!isItem(value)) return String(value)
+  if (!isItem(value)) return scalarText(value)
   const pairs = Object.entries(value).map(([key, each]) => `${key} => ${cellText(each, '')}`)
   return `#{${pairs.join(', ')}}`
 }
@@ -18,7 +18,11 @@ export function cellText(value: unknown, column: string): string {
 function term(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value)
   if (Array.isArray(value)) return `[${value.map(term).join(',')}]`
-  if (!isItem(value)) return String(value)
+  if (!isItem(value)) return scalarText(value)
   const pairs = Object.entries(value).map(([key, each]) => `{${JSON.stringify(key)},${term(each)}}`)
   return `[${pairs.join(',')}]`
+}
+
+function scalarText(value: unknown): string {
+  return JSON.isRawJSON(value) ? value.rawJSON : String(value)
 }

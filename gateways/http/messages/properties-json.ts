@@ -20,9 +20,13 @@ export function propertiesFromJson(given: unknown): BasicProperties {
     const value = json[field]
     if (value === undefined) continue
     if (kind === 'table') found.push([name, tableFromJson(value, 'headers')])
-    else if (kind === 'text' ? typeof value === 'string' : Number.isInteger(value)) {
+    else if (kind === 'text' ? typeof value === 'string' : isWhole(value)) {
       found.push([name, value])
     } else throw badRequest([kind === 'text' ? 'not_string' : 'not_int', field])
   }
   return Object.fromEntries(found)
+}
+
+function isWhole(value: unknown): boolean {
+  return typeof value === 'bigint' || Number.isInteger(value)
 }

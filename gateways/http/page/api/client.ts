@@ -1,6 +1,7 @@
 // Requests to the broker's HTTP API, which is all that the page knows the broker by.
 
 import { signal } from '@preact/signals'
+import { parseKeepingLongs } from './exact-json.ts'
 
 /** Who is logged in, as `POST /api/login` tells. */
 export interface User {
@@ -132,7 +133,7 @@ export async function request<T = unknown>(
   headers?: Headers,
 ): Promise<T> {
   const text = await requestText(method, path, body, signal, headers)
-  return (text === '' ? undefined : JSON.parse(text)) as T
+  return (text === '' ? undefined : parseKeepingLongs(text)) as T
 }
 
 /** As `request`, for who wants the answer as it came. */

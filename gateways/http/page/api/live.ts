@@ -6,6 +6,7 @@ import { signal } from '@preact/signals'
 import { useLayoutEffect, useMemo } from 'preact/hooks'
 import type { Headers, Method } from './client.ts'
 import { noAnswer, RequestError, request, requestText, session } from './client.ts'
+import { parseKeepingLongs } from './exact-json.ts'
 
 export interface Live<T> {
   /** Undefined until the first answer. It stays when a later request fails. */
@@ -74,7 +75,7 @@ class Poller {
       const { data, error } = this.state.value
       // What has not changed is not drawn again.
       if (text !== this.text || error !== undefined) {
-        const next = text === this.text ? data : JSON.parse(text)
+        const next = text === this.text ? data : parseKeepingLongs(text)
         // To parse and draw this much at once would hold up who scrolls or types.
         if (text.length > longText) await new Promise((resolve) => setTimeout(resolve))
         if (running.signal.aborted) return
@@ -145,8 +146,11 @@ export async function change<T = unknown>(
  * a RequestError.
  */
 export async function remove(path: string, headers?: Headers): Promise<void> {
+  const [thing] = path.split('?')
   const about = [...pollers]
-    .filter(([each]) => each === path || each.startsWith(`${path}/`) || each.startsWith(`${path}?`))
+    .filter(
+      ([each]) => each === thing || each.startsWith(`${thing}/`) || each.startsWith(`${thing}?`),
+    )
     .map(([, poller]) => poller)
   for (const poller of about) poller.stop()
   try {

@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { parseKeepingLongs } from '../api/exact-json.ts'
 import type { Arguments } from '../api/types.ts'
 import { Name } from './name.tsx'
 import { Facts } from './section.tsx'
@@ -93,17 +94,16 @@ export function argumentsIn(fields: FormData, name: string): Arguments {
 function parsed(name: string, text: string, type: string): unknown {
   if (type === 'String') return text
   const value = parseJson(text)
+  const found = JSON.isRawJSON(value) ? 'number' : typeof value
   const isRight =
-    type === 'List or table'
-      ? typeof value === 'object' && value !== null
-      : typeof value === type.toLowerCase()
+    type === 'List or table' ? found === 'object' && value !== null : found === type.toLowerCase()
   if (!isRight) throw new Error(`The value of ${name} is no ${type.toLowerCase()}.`)
   return value
 }
 
 function parseJson(text: string): unknown {
   try {
-    return JSON.parse(text)
+    return parseKeepingLongs(text)
   } catch {
     return undefined
   }

@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { parseKeepingNumbers } from '../api/exact-json.ts'
 import type { ReadMessage } from '../api/types.ts'
 import { messagePackText } from './message-pack.ts'
 import { bytes } from './numbers.ts'
@@ -64,7 +65,7 @@ function bytesOf({ payload, payload_encoding: encoding }: Body): Uint8Array {
 function jsonText({ payload, payload_encoding: encoding }: Body): string | undefined {
   if (encoding !== 'string' || !/^\s*[[{]/.test(payload)) return undefined
   try {
-    return JSON.stringify(JSON.parse(payload), null, 2)
+    return JSON.stringify(parseKeepingNumbers(payload), null, 2)
   } catch {
     return undefined
   }

@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto'
 import { headerNamePattern } from '../../../../shared/links/webhook.ts'
 import { jsonOfProperties } from '../../../../shared/message/json-properties.ts'
 import type { JsonObject } from '../../../../shared/message/json-table.ts'
-import { tableToJson } from '../../../../shared/message/json-table.ts'
+import { headersToJson } from '../../../../shared/message/json-table.ts'
 import type { LinkMessage } from '../../runtime/message.ts'
 
 export interface Payload {
@@ -29,7 +29,7 @@ export function payloadOfMessage(message: LinkMessage, named: readonly string[])
     messageId,
     type,
   } = message.properties()
-  const table = tableToJson(headers)
+  const table = headersToJson(headers)
   const own = Object.entries(table).map(([given, value]) => {
     const name = given.toLowerCase()
     return [named.includes(name) ? `x-${name}` : `x-message-header-${name}`, value]
