@@ -4,6 +4,7 @@
 import { EntryFlag, Outcome } from '../../shared/bus/wire.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import type { QueueSettings } from '../../shared/queue-settings.ts'
+import type { DeathReason } from '../log/delivery-history.ts'
 import type { ConsumerChannel } from './consumer.ts'
 import { Block, Consumer, ConsumerRing } from './consumer.ts'
 import { deadLettersRefused } from './death.ts'
@@ -244,7 +245,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     }
     const isLate = bounds.comesLate()
     // For at-least-once dead-lettering, a message has to be in the log before it dies.
-    if (isLate && !messages.atLeastOnce()) return this.expireAtOnce(words, e, flags, row)
+    if (isLate && !messages.atLeastOnce()) return this.passOn(words, e, flags, row, 'expired')
     const kept = messages.keep(words, e, flags, row)
     const position = ready.push(kept, level)
     this.logPosition = messages.appendWithId(flags, position, kept)
@@ -267,20 +268,29 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     }
     // A dead letter that is passed on is not lost, so the queue that it comes from has nothing to report.
     if ((flags & EntryFlag.died) !== 0 && deadLettersRefused(settings)) this.refused = false
-    return messages.dieAtOnce(words, e, flags, row, 'maxlen')
+    // A publisher that gets a nack still has the message. Queues and delaying exchanges forget it.
+    if ((flags & EntryFlag.confirm) !== 0) return messages.dieAtOnce(words, e, flags, row, 'maxlen')
+    messages.bounds?.look(words, e, flags)
+    return this.passOn(words, e, flags, row, 'maxlen')
   }
 
-  /** A message with a TTL of 0 is logged until its dead letter is safe. */
-  private expireAtOnce(words: Int32Array, e: number, flags: number, row: number): number {
+  /** A message that dies without having waited is logged until its dead letter is safe. */
+  private passOn(
+    words: Int32Array,
+    e: number,
+    flags: number,
+    row: number,
+    reason: DeathReason,
+  ): number {
     const { messages } = this
     const { bounds, ready, settings } = messages
     if (settings.deadLetterExchange === undefined || !messages.logs(flags))
-      return messages.dieAtOnce(words, e, flags, row, 'expired')
+      return messages.dieAtOnce(words, e, flags, row, reason)
     const kept = messages.keep(words, e, flags, row)
     const position = ready.skip(messages.levelFor(flags))
     this.logPosition = messages.append(flags, position, kept, bounds)
     bounds?.passed(position)
-    messages.die(kept, position, 'expired')
+    messages.die(kept, position, reason)
     return this.context.messages.isAlive(kept) ? kept : -1
   }
 

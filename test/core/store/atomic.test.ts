@@ -126,6 +126,44 @@ test.each<Settings>([{}, { priorityMax: 3 }, { type: 'quorum' }])(
   },
 )
 
+const passesOn: Settings = {
+  lengthMax: 1,
+  overflow: 'reject-publish-dlx',
+  deadLetterExchange: 'dead',
+}
+
+test.each([
+  ['a dead letter', EntryFlag.died, ['before', 'refused']],
+  ['a delayed message', 0, ['before', 'refused']],
+  ['no publish that gets a nack', EntryFlag.confirm, ['before']],
+])('a full queue stores %s until it has passed it on', (_, flags, left) => {
+  const options = { disk: fastDisk, onDeath: vi.fn(), settings: passesOn }
+  const store = new StoreBench(newFolder(), [1], options)
+  store.publish(1, 'before')
+  store.commit()
+  store.publish(1, 'refused', true, 0, flags)
+  const isAwaited = store.queue(1).logPosition > store.log.committedUpTo
+  store.commit()
+  expect([store.queue(1).readyCount(), options.onDeath.mock.calls.length]).toEqual([1, 1])
+  expect(open(passesOn, store.folder).drain(1)).toEqual(left)
+  expect(isAwaited).toBe(left.includes('refused'))
+})
+
+test('a full queue keeps its order, and none of the many dead letters that it has passed on', () => {
+  const settings = { ...passesOn, lengthMax: 2 }
+  const store = open(settings)
+  for (const body of 'ab') store.publish(1, body)
+  for (let i = 0; i < 5000; i++) store.publish(1, 'refused', true, 0, EntryFlag.died)
+  store.get(1)
+  store.settle()
+  store.publish(1, 'c')
+  store.commit()
+  expect([open(settings, store.folder).drain(1), store.drain(1)]).toEqual([
+    ['b', 'c'],
+    ['b', 'c'],
+  ])
+})
+
 test.each([{ deduplication }, { messageTtlMs: 0, deadLetterExchange: 'dead' }])(
   'a message without an id is written once for all queues with %j',
   (settings) => {
