@@ -19,6 +19,7 @@ import { PreloadChannel } from '../replica/preload-channel.ts'
 import { preloadFromRegistry } from '../replica/registry-preload.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
 import { openReplicatedDisk } from '../replica/replicated-storage.ts'
+import { checkRequiredFiles, markRequiredFiles } from '../replica/required-files.ts'
 import { StartSignal } from '../replica/start-signal.ts'
 import { listenAsOwner } from '../store/files/directory-lock.ts'
 import { isNoSpace, nodeDisk, placeMark } from '../store/files/disk.ts'
@@ -137,11 +138,13 @@ async function prepareThreads(facts: ClusterFacts): Promise<void> {
 
 /** The node leads now. */
 async function takeFiles(handover: Handover): Promise<ClusterFacts> {
+  checkRequiredFiles(replica)
   // The last leader may have died between committing a list and telling the others.
   const list = readCommittedMembers(replica)
   if (list !== undefined) report({ about: 'members', list })
   const existed = existsSync(shardFolder(replication.folder, group))
   const facts = readFacts() ?? (group === registryGroup ? createFacts() : await awaitFacts())
+  if (group === registryGroup) markRequiredFiles(disk, replica)
   signal.give(handover)
   preload.abort()
   const { stoppedCleanly } = handover

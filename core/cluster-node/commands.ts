@@ -2,6 +2,7 @@
 
 import type { ClusterSource } from '../backup/backup.ts'
 import { isInexact } from '../replica/checkpoint.ts'
+import { checkRequiredFiles } from '../replica/required-files.ts'
 import { replicaFiles, replicaFolder } from '../store/files/layout.ts'
 import { forSingleNode, leaderLock } from './backup.ts'
 import { readClusterFacts } from './cluster-directory.ts'
@@ -19,6 +20,7 @@ export const clusterCommands: {
 
 /** For `warren backup`. */
 export function backupSource(dataDir: string): ClusterSource {
+  checkRequiredFiles(replicaFolder(dataDir))
   const length = readClusterFacts(replicaFolder(dataDir))?.groups ?? 1
   const replicas = Array.from({ length }, (_, group) => replicaFolder(dataDir, group))
   return {

@@ -10,6 +10,7 @@ import type { NodeAddress } from '../cluster/member-list.ts'
 import { findNode } from '../cluster/member-list.ts'
 import type { GroupStatus, NodeFacts, NodeStatus } from '../cluster/membership.ts'
 import { Membership } from '../cluster/membership.ts'
+import { DataDirectoryError } from '../store/files/node-directory.ts'
 import type { Survivors } from '../store/files/thread-storage.ts'
 import { countPassedBytes } from './buffer-garbage.ts'
 import type { ClientService } from './client-service.ts'
@@ -84,7 +85,12 @@ export class ShardGroup {
       },
       onCopying: () =>
         service.gateway?.closeStreamReaders(group, 'it copies the data from the leader'),
-      onBroken: (error) => onFatal(`the replica cannot be synced to disk: ${String(error)}`),
+      onBroken: (error) =>
+        onFatal(
+          error instanceof DataDirectoryError
+            ? error.message
+            : `the replica cannot be synced to disk: ${String(error)}`,
+        ),
       openSnapshot: async () =>
         parts.links.open(parts.addressOf(await this.awaitLeader()), {
           purpose: 'snapshot',

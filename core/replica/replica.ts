@@ -17,11 +17,12 @@ import type { FileOp } from './file-op.ts'
 import { decodeOp, FileOpKind, splitOps } from './file-op.ts'
 import type { SyncPath } from './file-tree.ts'
 import { FileTree, syncIfThere } from './file-tree.ts'
+import { checkRequiredFiles, isRequiredFile } from './required-files.ts'
 
 export interface ReplicaEvents {
   /** A block with so many file ops and bytes is in the files. */
   onApplied(id: BlockId, ops: number, bytes: number): void
-  /** A sync has failed, so the files may lack anything since the checkpoint. The node has to start again. */
+  /** A file is missing, or a sync has failed and the files may lack anything since the checkpoint. The node has to end. */
   onBroken(error: unknown): void
 }
 
@@ -56,6 +57,7 @@ export class Replica implements SyncedLog {
     const found = readCheckpoint(folder)
     const isNew = found.all.id.epoch === 0 && found.all.ops === 0
     if (isNew) disk.removeFolder(folder)
+    checkRequiredFiles(folder)
     this.written = isNew ? { all: found.all } : found
     this.repeatOnlyStreamsUntil = this.written.exceptStreams
     this.position = found.all
@@ -104,6 +106,11 @@ export class Replica implements SyncedLog {
 
   /** Begins a checkpoint, and returns what the last one covers. Commits and pings do not wait for the disk. */
   sync(): readonly number[] {
+    try {
+      checkRequiredFiles(this.folder)
+    } catch (error) {
+      this.events.onBroken(error)
+    }
     if (this.synced !== this.position && !this.isSyncing) {
       this.checkpointInBackground().catch((error) => {
         // A file that was not opened has lost nothing, and is synced the next time.
@@ -180,6 +187,8 @@ export class Replica implements SyncedLog {
 
   private apply(words: Int32Array): void {
     const op = decodeOp(words)
+    // The op would create the file anew, and hide the loss.
+    if (isRequiredFile(op.path)) checkRequiredFiles(this.folder)
     const next = { ...this.position, ops: this.position.ops + 1 }
     const isApplied =
       isEarlier(this.position, this.repeatOnlyStreamsUntil) && !isStreamPath(op.path)
