@@ -1,4 +1,7 @@
-// The size of this process. Linux tells it by a file, which cannot be opened during a flood of connections.
+// The size of this process, with the other processes of a cluster node. Linux tells it by a file, which cannot be
+// opened during a flood of connections.
+
+import { childBytes } from './bus/child-bytes.ts'
 
 /** `readFileSync` of `node:fs`, which this folder does not import. */
 export type ReadFile = (path: string, encoding: 'latin1') => string
@@ -12,7 +15,7 @@ export function residentBytes(read: ReadFile): number {
   } catch {
     // The next call may find a free descriptor.
   }
-  return last
+  return last + childBytes()
 }
 
 /**

@@ -39,7 +39,7 @@ const simulated = ['test/{core/store,shared,sim}/**/*.test.ts']
 /** These exhaust a broker's memory or descriptors, or need further clusters. `npm run test:heavy` and CI run them. */
 const heavy = [
   'test/attack/*.test.ts',
-  'test/cluster/{hung-leader,leaders,low-disks,open-files,standby,transient}.test.ts',
+  'test/cluster/{hung-leader,large-messages,leaders,low-disks,missing-files,open-files,standby,transient}.test.ts',
   'test/durability/{alarms,critical-memory,descriptor-budget,lasting-alarms,small-container}.test.ts',
   'test/links/faults.test.ts',
   'test/supervisor/stalled-consumers.test.ts',

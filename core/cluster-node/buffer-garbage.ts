@@ -3,7 +3,13 @@
 // Collecting only the young objects early takes a fraction of that time and memory.
 
 import { setTimeout as delay } from 'node:timers/promises'
-import { collectAllObjects, collectYoungObjects } from '../../shared/garbage.ts'
+import { getHeapStatistics } from 'node:v8'
+import {
+  collectAllObjects,
+  collectForMemoryAlarm,
+  collectYoungObjects,
+} from '../../shared/garbage.ts'
+import { trimForMemoryAlarm } from '../supervisor/malloc-trim.ts'
 
 /** A collection takes half a millisecond however little it finds. V8 itself would wait for about 8 MB. */
 const bytesMax: number = 4 * 1024 * 1024
@@ -11,8 +17,12 @@ const bytesMax: number = 4 * 1024 * 1024
 const afterTakeoverMs = 2000
 /** V8 frees the memory of collected buffers on another thread, and does not tell when it is done. */
 const sweepMs = 500
+/** A burst is over when `bytesMax` have not passed in this time. */
+const quietMs = 3000
+const leftBytesMax: number = 32 * 1024 * 1024
 
 let bytes = 0
+let quiet: NodeJS.Timeout | undefined
 
 /** So many bytes have passed through this thread. */
 export function countPassedBytes(count: number): void {
@@ -22,7 +32,15 @@ export function countPassedBytes(count: number): void {
   setImmediate(() => {
     bytes = 0
     collectYoungObjects()
+    quiet = quiet?.refresh() ?? setTimeout(freeLeftBuffers, quietMs).unref()
   })
+}
+
+/** The buffer of a large message outlives those collections, and an idle node would keep it. */
+function freeLeftBuffers(): void {
+  if (getHeapStatistics().external_memory < leftBytesMax) return
+  collectForMemoryAlarm()
+  setTimeout(trimForMemoryAlarm, sweepMs).unref()
 }
 
 /**

@@ -13,7 +13,7 @@ import type { ErrorFields, Log } from '../../shared/log.ts'
 import { nodeNameVariable } from '../../shared/node-name.ts'
 import { SessionJournal } from '../failover/session-journal.ts'
 import { spawnGateway } from '../supervisor/gateway-process.ts'
-import { arenaBytes, availableBytes, highWatermarkBytes } from '../supervisor/memory-plan.ts'
+import { nodeGatewayArenaBytes } from '../supervisor/memory-plan.ts'
 import type { CertificateWatch } from './certificate-watch.ts'
 import { ConditionTimer } from './condition-timer.ts'
 import type { Leaders } from './gateway-uplinks.ts'
@@ -84,6 +84,10 @@ export class NodeGateway {
       })
   }
 
+  get pid(): number | undefined {
+    return this.child.pid
+  }
+
   post(mail: GatewayMail): void {
     this.uplinks.journal?.toGateway.meta({ meta: 'mail', mail })
     this.uplinks.flush()
@@ -127,15 +131,13 @@ export class NodeGateway {
       'cluster_formation.classic_config.nodes': [],
       'cluster_formation.peer_discovery_backend': 'classic_config',
     }
-    const available = availableBytes(config)
-    const bytes = arenaBytes(highWatermarkBytes(config, available), available)
     socket.write(
       encodeBridgeStart({
         gateway: 0,
         name,
         protocols: protocolNames,
         shards,
-        arenaBytes: bytes,
+        arenaBytes: nodeGatewayArenaBytes(config),
         settings,
         wallOffset: this.parts.wallOffset(),
       }),

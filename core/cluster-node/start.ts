@@ -19,10 +19,12 @@ import { unusableDirectory } from '../store/files/node-directory.ts'
 import { createConsoleLog } from '../supervisor/console-log.ts'
 import { chooseDiskLimit } from '../supervisor/disk-limit.ts'
 import { hardenProcess } from '../supervisor/hardening.ts'
+import { natsServerBytes } from '../supervisor/memory-plan.ts'
 import type { RunningNode } from '../supervisor/node.ts'
 import { openAuditLog, printError, stopWithProcess } from '../supervisor/node.ts'
 import { unmetRequirements } from '../supervisor/requirements.ts'
 import { CertificateWatch } from './certificate-watch.ts'
+import { watchChildMemory } from './child-memory.ts'
 import { ClientListeners } from './client-listeners.ts'
 import { ClientService } from './client-service.ts'
 import {
@@ -179,6 +181,7 @@ function createMember(
     },
     onFatal: fail,
   })
+  watchChildMemory(() => [server.pid, service.gateway?.pid])
   const node: ClusterNode = new ClusterNode({
     ...parts,
     nats,
@@ -225,6 +228,7 @@ function natsParts(config: Config, plan: ClusterPlan, folder: string): NatsServe
     routes: () => plan.members.nodes.map(({ host, port }) => `${host}:${port + 2}`),
     user: 'warren',
     routePassword: deriveKey(config, 'nats').toString('hex'),
+    memoryBytes: natsServerBytes(config),
   }
 }
 

@@ -52,6 +52,8 @@ export interface NatsServerParts {
   readonly user: string
   /** The servers send it to each other inside TLS. Clients have another one (see `loginTo`). */
   readonly routePassword: string
+  /** Near this size, it collects its garbage more often. */
+  readonly memoryBytes: number
 }
 
 /** What the thread that watches the disk tells (see disk-stall.ts). */
@@ -70,6 +72,8 @@ export class NatsServer {
   isDiskStalled = false
   /** The server was started by an earlier broker, so nobody knows what it has been through. */
   isAdopted = false
+  /** Undefined while it does not run. */
+  pid: number | undefined
   private readonly parts: NatsServerParts
   private readonly log: Log
   private readonly configFile: string
@@ -155,6 +159,7 @@ export class NatsServer {
       const timer = setTimeout(() => this.endUnlessListening(), this.listenMs)
       this.isAdopted = findServer(folder) !== 'none'
       const cause = await (this.isAdopted ? this.awaitEnd() : this.run())
+      this.pid = undefined
       clearTimeout(timer)
       if (this.stopping) return
       const lastLine = readText(logFileIn(folder)).trimEnd().split('\n').at(-1)
@@ -171,7 +176,7 @@ export class NatsServer {
 
   /** Resolves with the cause when the server has ended. */
   private run(): Promise<string> {
-    const { binary, folder } = this.parts
+    const { binary, folder, memoryBytes } = this.parts
     return new Promise<string>((resolve, reject) => {
       // The program may have been replaced since the node has started.
       this.version = checkNatsServer(binary)
@@ -183,9 +188,10 @@ export class NatsServer {
       const child = spawn(binary, ['-c', this.configFile], {
         stdio: ['ignore', output, output],
         detached: true,
-        env: { ...runtimeDefaults(), ...withoutSettings(process.env) },
+        env: { ...runtimeDefaults(memoryBytes), ...withoutSettings(process.env) },
       })
       closeSync(output)
+      this.pid = child.pid
       child.on('error', reject).on('exit', (code, signal) => resolve(signal ?? `exit code ${code}`))
       try {
         writeFileSync(pidFileIn(folder), String(child.pid))
@@ -198,7 +204,11 @@ export class NatsServer {
   }
 
   private async awaitEnd(lookMs = 250): Promise<undefined> {
-    while (findServer(this.parts.folder) !== 'none') await delay(lookMs)
+    for (; ; await delay(lookMs)) {
+      const found = findServer(this.parts.folder)
+      if (found === 'none') return
+      if (found !== 'unknown') this.pid = found
+    }
   }
 
   private async terminate(): Promise<void> {
@@ -245,13 +255,13 @@ function withoutSettings(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
 }
 
 /** Settings of Go's runtime. Those in the environment of the broker take precedence. */
-function runtimeDefaults(): NodeJS.ProcessEnv {
+function runtimeDefaults(memoryBytes: number): NodeJS.ProcessEnv {
   return {
     // The server shares the machine with the broker, and Go's idle threads spin while they look for work.
     GOMAXPROCS: String(Math.ceil(availableParallelism() / 2)),
     // Its heap is small and blocks pass quickly, so by default it would collect garbage all the time.
     GOGC: '400',
-    GOMEMLIMIT: '512MiB',
+    GOMEMLIMIT: String(memoryBytes),
   }
 }
 

@@ -7,6 +7,8 @@ import { createArena } from '../../shared/bus/arena.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { cgroupLimitBytes } from './cgroup-limit.ts'
 
+const mebibyte = 1024 * 1024
+
 export interface HeapLimits {
   readonly maxOldGenerationSizeMb: number
   readonly maxYoungGenerationSizeMb: number
@@ -64,6 +66,24 @@ const overshootBytes = 512 * 1024 * 1024
 /** The size of the arena. It is larger than the watermark, so the alarm comes before the arena is full. */
 export function arenaBytes(watermark: number, available: number): number {
   return Math.max(overshootBytes, Math.min(watermark + overshootBytes, Math.floor(available * 0.9)))
+}
+
+/**
+ * The size of the arena in the gateway process of a cluster node. No alarm stops the copies for consumers there, so
+ * they have to fit beside a broker that is at its watermark. But the largest message has to pass in both directions.
+ */
+export function nodeGatewayArenaBytes(config: Config): number {
+  const available = availableBytes(config)
+  const watermark = highWatermarkBytes(config, available)
+  const least = 2 * config.max_message_size + 96 * mebibyte
+  const bytes = Math.max(least, Math.floor((available - watermark) / 2))
+  return Math.min(bytes, arenaBytes(watermark, available))
+}
+
+/** The soft limit of a node's nats-server. It counts for the alarm, and an idle server keeps its garbage for minutes. */
+export function natsServerBytes(config: Config): number {
+  const share = Math.floor(highWatermarkBytes(config, availableBytes(config)) / 5)
+  return Math.min(Math.max(share, 64 * mebibyte), 512 * mebibyte)
 }
 
 /** Reserves the arena. If the system refuses so much address space, half of it is tried, and so on. */
