@@ -241,6 +241,7 @@ export class MemoryLog implements Log {
       appendBatch: () => ++this.appended,
       writer: () => 1,
       storeOffset: () => {},
+      removeOffset: () => {},
       configure: () => {},
       openCursor: () => ({ allow: () => {}, permit: () => {}, close: () => {} }),
       delete: () => {},

@@ -21,8 +21,8 @@ export interface StreamOwner {
    * each consumer name.
    */
   restored(sequences: ReadonlyMap<string, PublishingId>, offsets: ReadonlyMap<string, number>): void
-  /** The stream is committed up to `end`, and its oldest message has offset `first`. */
-  advanced(end: StreamEnd, first: number): void
+  /** The stream is committed up to `end`, and its oldest message has offset `first`. Its segments have `bytes`. */
+  advanced(end: StreamEnd, first: number, bytes: number): void
 }
 
 /**
@@ -31,6 +31,8 @@ export interface StreamOwner {
  */
 export interface CursorOwner {
   onEntry(offset: number, words: Int32Array, e: number, flags: number): void
+  /** The entries that follow were stored at this time, in milliseconds since 1970. */
+  onChunk?(time: number): void
   /** Everything before `offset` was read. The cursor goes on when more is committed. */
   onCaughtUp(offset: number): void
   /** The next message is too large to be read ahead now, so the cursor waits for a call of `permit`. */
@@ -83,6 +85,7 @@ export interface StreamLog {
   /** The number by which the next `appendBatch` knows a publisher reference, from 1 on. */
   writer(reference: string): number
   storeOffset(name: string, offset: number): void
+  removeOffset(name: string): void
   configure(settings: StreamSettings): void
   openCursor(options: CursorOptions, owner: CursorOwner): StreamCursor
   /** Deletes the stream with all its messages. */

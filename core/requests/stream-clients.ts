@@ -38,13 +38,15 @@ class Subscription implements GroupMember {
   readonly slot: number
   readonly stream: StreamQueue
   readonly connection: ShardConnection
+  /** Empty if it has none. */
+  readonly name: string
   group: ActiveGroup | undefined
   private readonly onTurn: (subscription: Subscription, active: boolean) => void
   private onStopped: (() => void) | undefined
 
   constructor(
     end: GatewayEnd,
-    slot: number,
+    { name, subscription: slot }: Op<'streamSubscribe'>,
     stream: StreamQueue,
     connection: ShardConnection,
     onTurn: (subscription: Subscription, active: boolean) => void,
@@ -53,6 +55,7 @@ class Subscription implements GroupMember {
     this.slot = slot
     this.stream = stream
     this.connection = connection
+    this.name = name
     this.group = undefined
     this.onTurn = onTurn
     this.onStopped = undefined
@@ -297,12 +300,13 @@ export class StreamClients {
     if ('code' in stream) return state.refuse(end, request, stream)
     if (op.resumed !== undefined && op.resumed.stream !== stream.id)
       return state.refuse(end, request, noQueue(op.stream, connection.vhost.name))
-    const subscription = new Subscription(end, op.subscription, stream, connection, this.onTurn)
+    const subscription = new Subscription(end, op, stream, connection, this.onTurn)
     const open = this.subscriptions.get(end) ?? new Map<number, Subscription>()
     open.set(op.subscription, subscription)
     this.subscriptions.set(end, open)
     this.byConnection.getOrInsertComputed(connection, () => new Set()).add(subscription)
-    stream.followers.set(end, (stream.followers.get(end) ?? 0) + 1)
+    addToCount(stream.followers, end, 1)
+    if (op.name !== '') addToCount(stream.subscribedNames, op.name, 1)
     const { id, end: streamEnd, log } = stream
     state.reply(end, request, { id, folder: log.folder, end: streamEnd })
     // The last leader may have committed more than it has told.
@@ -339,16 +343,15 @@ export class StreamClients {
 
   private drop(subscription: Subscription | undefined): void {
     if (subscription === undefined) return
-    const { connection, end, slot, stream, group } = subscription
+    const { connection, end, name, slot, stream, group } = subscription
     const ofConnection = this.byConnection.get(connection)
     ofConnection?.delete(subscription)
     if (ofConnection?.size === 0) this.byConnection.delete(connection)
     const open = this.subscriptions.get(end)
     open?.delete(slot)
     if (open?.size === 0) this.subscriptions.delete(end)
-    const count = (stream.followers.get(end) ?? 1) - 1
-    if (count === 0) stream.followers.delete(end)
-    else stream.followers.set(end, count)
+    addToCount(stream.followers, end, -1)
+    addToCount(stream.subscribedNames, name, -1)
     group?.remove(subscription)
   }
 
@@ -505,6 +508,12 @@ export class StreamClients {
     const sequence = readId(view, idsAt + 8 * (entries - 1))
     return stream.acceptBatchOf(reference, sequence, words, e, skipped, entries - known, messages)
   }
+}
+
+function addToCount<K>(counts: Map<K, number>, key: K, change: number): void {
+  const count = (counts.get(key) ?? 0) + change
+  if (count > 0) counts.set(key, count)
+  else counts.delete(key)
 }
 
 function tell(

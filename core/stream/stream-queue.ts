@@ -21,7 +21,7 @@ import { intervalMs } from './offset-argument.ts'
 import type { OffsetWriter } from './offset-writer.ts'
 import { StoredOffsets } from './stored-offsets.ts'
 import type { ReaderContext, ReadOptions } from './stream-reader.ts'
-import { StreamReader } from './stream-reader.ts'
+import { StreamReader, startNameOf } from './stream-reader.ts'
 
 /** What the streams of a shard get from it. */
 export interface StreamContext extends ReaderContext {
@@ -66,6 +66,8 @@ export class StreamQueue implements Queue, StreamOwner {
   /** How far the stream is committed, and the offset of its oldest message. */
   end: StreamEnd
   first: number
+  /** The size of its segments. */
+  storedBytes: number = 0
   /**
    * The last publishing id of each publisher reference, for deduplication, and the stored offset of
    * each consumer name.
@@ -78,6 +80,8 @@ export class StreamQueue implements Queue, StreamOwner {
    * number of their subscriptions.
    */
   readonly followers: Map<object, number>
+  /** How many of those subscriptions have each name. */
+  readonly subscribedNames: Map<string, number> = new Map()
   private readonly context: StreamContext
   /** A consumer that has left keeps its reader, since it may still acknowledge deliveries. */
   private readonly readers: WeakMap<DeliveryHolder, StreamReader>
@@ -132,8 +136,9 @@ export class StreamQueue implements Queue, StreamOwner {
     for (const [name, offset] of offsets) this.offsets.byName.set(name, offset)
   }
 
-  advanced(end: StreamEnd, first: number): void {
+  advanced(end: StreamEnd, first: number, bytes: number): void {
     this.end = end
+    this.storedBytes = bytes
     this.first = first
     this.context.counted(this)
     this.context.advanced(this)
@@ -296,6 +301,22 @@ export class StreamQueue implements Queue, StreamOwner {
     if (!fitsShortstr(name)) return
     this.offsets.byName.set(name, offset)
     this.context.offsetWriter.write(this, name)
+  }
+
+  /**
+   * Makes the consumer of that name go on at the offset `next`, and logs that at once. What is stored is the offset
+   * before it. 0 has none, so the name loses its offset, and is noted to have begun there.
+   */
+  resetOffset(name: string, next: number): void {
+    const { log, offsets } = this
+    if (next === 0 && offsets.byName.delete(name)) log.removeOffset(name)
+    const [key, offset] = next === 0 ? [startNameOf(name), 0] : [name, next - 1]
+    offsets.byName.set(key, offset)
+    log.storeOffset(key, offset)
+  }
+
+  readerOf(consumer: DeliveryHolder): StreamReader | undefined {
+    return this.readers.get(consumer)
   }
 
   /** The offset that was stored for a consumer name; undefined: none was. */

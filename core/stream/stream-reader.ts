@@ -80,9 +80,16 @@ const storeAfterMs = 500
 /** Words that a delivery takes in a ring if it has as many extents as there can be. */
 const deliverRoom: number = deliverWords + extentsMax * extentWords
 
+const startSuffix = ' (start)'
+
 /** The name under which a stream stores where the first consumer with `name` has begun. */
 export function startNameOf(name: string): string {
-  return `${name} (start)`
+  return name + startSuffix
+}
+
+/** The reverse of `startNameOf`; undefined for any other name. */
+export function nameOfStart(stored: string): string | undefined {
+  return stored.endsWith(startSuffix) ? stored.slice(0, -startSuffix.length) : undefined
 }
 
 /**
@@ -102,7 +109,7 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
   permit: ReadPermit | undefined = undefined
   private readonly stream: ReadStream
   private readonly consumer: Consumer
-  private readonly options: ReadOptions
+  readonly options: ReadOptions
   private readonly messages: MessageTable
   private readonly context: ReaderContext
   private cursor: StreamCursor | undefined
@@ -115,6 +122,8 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
   /** Bytes delivered since the last call of `allow`, which the log is told so that it reads on. */
   private takenBytes: number
   private caughtUpTo: number
+  /** The offset of the last message that the log has sent; -1 if it has sent none. */
+  private lastRead = -1
   private linkOwed: boolean
   private group: ActiveGroup | undefined
   private readonly acks: AckWindow | undefined
@@ -186,6 +195,12 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
     done()
   }
 
+  /** The offset of the next message that the consumer may get; undefined while it waits for its turn. */
+  nextOffset(): number | undefined {
+    if (this.cursor === undefined) return undefined
+    return this.offsets[this.head] ?? Math.max(this.lastRead + 1, this.caughtUpTo)
+  }
+
   /** The consumer has left. */
   end(): void {
     this.closeCursor()
@@ -198,6 +213,7 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
     this.asked = 0
     this.takenBytes = 0
     this.caughtUpTo = -1
+    this.lastRead = from.kind === 'offset' ? from.value - 1 : -1
     this.cursor = this.stream.log.openCursor({ from, filter, matchUnfiltered }, this)
   }
 
@@ -266,6 +282,7 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
   onEntry(offset: number, words: Int32Array, e: number, flags: number): void {
     const { consumer } = this
     this.asked--
+    this.lastRead = offset
     if (
       consumer.blocked === 0 &&
       this.head === this.rows.length &&

@@ -217,6 +217,8 @@ export interface SubscriptionFacts extends OwnerFacts {
   readonly consumed: number
   /** Where its last chunk began, or where it will begin. */
   readonly offset: number
+  /** The offset of the next message that it may be sent; undefined while it is not active. */
+  readonly next?: number | undefined
   /** Messages that it has still to be sent. */
   readonly lag: number
   readonly active: boolean

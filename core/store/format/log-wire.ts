@@ -55,6 +55,8 @@ export const StreamRecord = {
   offset: 36,
   /** [1] stream */
   deleted: 37,
+  /** [1] stream [2] bytes of the name, and these */
+  offsetRemoved: 38,
 } as const
 
 /**
@@ -69,13 +71,13 @@ export const streamBatchEntryAt = 8
 export const StreamReply = {
   /**
    * Synced up to here. [1] stream [2..3] next [4..5] last chunk [6..7] segment [8..9] position
-   * [10..11] first
+   * [10..11] first [12..13] bytes of all segments
    */
   advanced: 1,
 } as const
 
-export const streamAdvancedWords = 12
-/** Words of that ring: room for some 1300 streams that advance in one commit. */
+export const streamAdvancedWords = 14
+/** Words of that ring: room for some 1100 streams that advance in one commit. */
 export const streamReplyRingWords: number = 16 * 1024
 
 /**

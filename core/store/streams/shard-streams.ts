@@ -95,13 +95,14 @@ export class ShardStreams {
   }
 
   /**
-   * Sets what recovery has found out about a stream: where it ends and begins, the last publishing
+   * Sets what recovery has found out about a stream: where it ends and begins, its size, the last publishing
    * ids of publishers, and the offsets that consumers have stored.
    */
   restore(
     id: number,
     end: StreamEnd,
     first: number,
+    bytes: number,
     sequences: ReadonlyMap<string, PublishingId>,
     offsets: ReadonlyMap<string, number>,
   ): void {
@@ -109,7 +110,7 @@ export class ShardStreams {
     if (stream === undefined) return
     stream.end = end
     stream.owner.restored(sequences, offsets)
-    stream.owner.advanced(end, first)
+    stream.owner.advanced(end, first, bytes)
   }
 
   ids(): Iterable<number> {
@@ -159,6 +160,7 @@ export class ShardStreams {
       value: 'value' in from ? from.value : 0,
       filter: options.filter,
       matchUnfiltered: options.matchUnfiltered,
+      tellsTimes: owner.onChunk !== undefined,
       end: stream.end,
     }
     this.parts.toReader.control(ReaderRequest.control, 0, pack(open))
@@ -175,7 +177,7 @@ export class ShardStreams {
       position: numberAt(words, i + 8),
     }
     if (stream.cursors > 0) this.tellReader(words, i)
-    stream.owner.advanced(stream.end, numberAt(words, i + 10))
+    stream.owner.advanced(stream.end, numberAt(words, i + 10), numberAt(words, i + 12))
   }
 
   private tellReader(words: Int32Array, i: number): void {
@@ -208,6 +210,7 @@ export class ShardStreams {
         const cursor = this.cursors.get(words[i + 1] as number)
         if (cursor === undefined || cursor.closed) continue
         if (type === ReaderReply.permitWanted) cursor.owner.onPermitWanted()
+        else if (type === ReaderReply.chunk) cursor.owner.onChunk?.(numberAt(words, i + 2))
         else cursor.owner.onCaughtUp(numberAt(words, i + 2))
       }
     }
@@ -310,6 +313,10 @@ class DiskStream implements StreamLog {
 
   storeOffset(name: string, offset: number): void {
     this.put(StreamRecord.offset, [lowWord(offset), highWord(offset)], name)
+  }
+
+  removeOffset(name: string): void {
+    this.put(StreamRecord.offsetRemoved, [], name)
   }
 
   configure(settings: StreamSettings): void {

@@ -35,6 +35,8 @@ export const ReaderReply = {
   closed: 4,
   /** The cursor waits before a large message (core/stream/read-permit.ts). [1] cursor */
   permitWanted: 5,
+  /** The entries that follow were stored at this time. [1] cursor [2..3] time */
+  chunk: 6,
 } as const
 
 export const advancedWords = 10
@@ -58,6 +60,8 @@ export interface OpenCursor {
   readonly value: number
   readonly filter: readonly string[] | undefined
   readonly matchUnfiltered: boolean
+  /** Whether the reply `chunk` is wanted. */
+  readonly tellsTimes: boolean
   readonly end: {
     readonly base: number
     readonly position: number

@@ -97,6 +97,7 @@ class ReadCursor {
   readonly folder: string
   readonly log: LogCursor
   readonly matcher: BloomMatcher | undefined
+  readonly tellsTimes: boolean
   /** Where to go before the first read; undefined once there. */
   from: OffsetSpec | undefined
   /** How many more messages may be sent. */
@@ -128,6 +129,7 @@ class ReadCursor {
     const { filter, matchUnfiltered } = open
     const hashes = filter?.map((value) => hashText(value))
     this.matcher = hashes && new BloomMatcher(hashes, matchUnfiltered)
+    this.tellsTimes = open.tellsTimes
     this.from = { kind: open.kind, value: open.value } as OffsetSpec
     this.allowed = 0
     this.bytesOut = 0
@@ -359,6 +361,10 @@ export class StreamReaders {
     cursor.inChunk = true
     cursor.dataAt = 0
     cursor.offset = header.firstOffset
+    if (cursor.tellsTimes) {
+      const { timestamp } = header
+      this.parts.out.short(ReaderReply.chunk, cursor.id, lowWord(timestamp), highWord(timestamp))
+    }
     return 'chunk'
   }
 

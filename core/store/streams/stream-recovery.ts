@@ -86,7 +86,8 @@ export function recoverStreams(
     }
     const sequences = new Map<string, PublishingId>()
     for (const [reference, sequence] of tracking.sequences) sequences.set(reference, sequence.id)
-    streams.restore(id, end, first, sequences, tracking.offsets)
+    const bytes = segments.reduce((sum, { size }) => sum + size, 0)
+    streams.restore(id, end, first, bytes, sequences, tracking.offsets)
   }
   for (const name of disk.list(parent)) {
     if (known.has(name)) continue

@@ -100,6 +100,9 @@ export class StreamWriter {
   private isFolderSynced: boolean
   /** The last segment was removed under the writer, so the next message begins a new one. */
   private isLastMissing = false
+  private isSnapshotWanted = false
+  /** The size of the segments from the base `from` up to the one before `to`. */
+  private closed = { from: -1, to: -1, bytes: 0 }
   private readonly beforeRemoval: (first: number, last: number) => void
   private lastSnapshot: { position: number; readonly size: number; readonly time: number }
 
@@ -148,6 +151,23 @@ export class StreamWriter {
   end(): StreamEnd {
     const { base, position, next, lastChunk } = this.durable
     return { base, position, next, lastChunk }
+  }
+
+  /** The size of what is committed. */
+  bytes(): number {
+    const { base: to, position } = this.durable
+    const from = this.first()
+    if (this.closed.from !== from || this.closed.to !== to) {
+      const bytes = this.segments.reduce((sum, { base, size }) => sum + (base < to ? size : 0), 0)
+      this.closed = { from, to, bytes }
+    }
+    return this.closed.bytes + position
+  }
+
+  /** The format has no record for this, so the next commit begins with a snapshot that lacks the name. */
+  removeOffset(name: string): void {
+    this.tracking.offsets.delete(name)
+    this.isSnapshotWanted = true
   }
 
   /** Opens or creates the files of the last segment. Appending does so too, if it is not done yet. */
@@ -199,13 +219,14 @@ export class StreamWriter {
    * commit, when all earlier chunks are synced.
    */
   static snapshotWhereDue(disk: Disk, writers: readonly StreamWriter[], now: number): void {
-    const due = writers.filter((writer) => writer.isSnapshotDue(now))
+    const due = writers.filter((writer) => writer.isSnapshotWanted || writer.isSnapshotDue(now))
     StreamWriter.syncIndexes(disk, due)
     for (const writer of due) {
       const { position } = writer
       const snapshot = writer.tracking.completeSnapshot()
       writer.writeTracking(ChunkType.trackingSnapshot, snapshot, now)
       writer.lastSnapshot = { position, size: snapshot.length, time: now }
+      writer.isSnapshotWanted = false
     }
   }
 

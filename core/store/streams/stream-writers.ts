@@ -62,6 +62,8 @@ interface OpenStream {
   readonly references: Map<number, string>
   /** Indexes of records in the ring. */
   readonly records: number[]
+  /** The names whose offsets are removed before these records are written. */
+  readonly removedOffsets: string[]
   dirty: boolean
   /** The stream has advanced, and the shard is not told yet. */
   changed: boolean
@@ -121,11 +123,21 @@ export class StreamWriters {
         stream.dirty = true
         this.dirty.push(stream)
       }
-      stream.records.push(i)
+      if (type === StreamRecord.offsetRemoved) this.takeRemoval(stream, words, i)
+      else stream.records.push(i)
       if (type === StreamRecord.entry) return words[i + streamEntryAt + 5] as number
       if (type === StreamRecord.batch) return words[i + streamBatchEntryAt + 5] as number
     }
     return 0
+  }
+
+  /** A removal is written first, so what was stored under the name earlier in this commit must not follow it. */
+  private takeRemoval(stream: OpenStream, words: Int32Array, i: number): void {
+    const name = textAt(words, i + 2)
+    const isOfName = (at: number): boolean =>
+      ((words[at] as number) & 255) === StreamRecord.offset && textAt(words, at + 4) === name
+    for (const at of stream.records.splice(0)) if (!isOfName(at)) stream.records.push(at)
+    stream.removedOffsets.push(name)
   }
 
   /** Writes the records that were taken. Throws on disk errors: then call `fail`. */
@@ -143,6 +155,8 @@ export class StreamWriters {
     const writers = group.map((stream) => {
       const writer = this.writerOf(stream)
       writer.prepare()
+      while (stream.removedOffsets.length > 0)
+        writer.removeOffset(stream.removedOffsets.pop() as string)
       return writer
     })
     StreamWriter.snapshotWhereDue(disk, writers, now)
@@ -184,6 +198,7 @@ export class StreamWriters {
     if (isOutOfDescriptors(error)) this.openWriters.onOutOfDescriptors(this.parts.clock())
     for (const stream of this.dirty) {
       stream.records.length = 0
+      stream.removedOffsets.length = 0
       stream.dirty = false
       stream.writer?.fail()
     }
@@ -339,6 +354,7 @@ export class StreamWriters {
     putNumber(words, index + 6, base)
     putNumber(words, index + 8, position)
     putNumber(words, index + 10, writer.first())
+    putNumber(words, index + 12, writer.bytes())
     replies.commit(streamAdvancedWords)
     return true
   }
@@ -386,6 +402,7 @@ export class StreamWriters {
         unopenedBytes: undefined,
         references: new Map(),
         records: [],
+        removedOffsets: [],
         dirty: false,
         changed: false,
         hasMark: false,

@@ -67,7 +67,8 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
   /** How many messages it was sent, and where the last chunk of them began. */
   private consumed: number
   private chunkAt: number
-  private chunkSize: number
+  /** The offset behind the last chunk that it was sent, or that its filter has passed over. */
+  private readTo: number
   /** What it costs to look at a chunk. One that is passed over takes no credit, and a stream may have millions. */
   private readonly lookCost: number
 
@@ -88,7 +89,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     this.damageAt = -1
     this.consumed = 0
     this.chunkAt = 0
-    this.chunkSize = 0
+    this.readTo = 0
     bus.add(this)
   }
 
@@ -110,6 +111,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     this.cursor?.close()
     this.cursor = new LogCursor(streams.files, stream.folder)
     this.from = fixedStart(from, stream.end)
+    this.readTo = 0
     this.sendChunks()
   }
 
@@ -144,7 +146,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     const { active, bus, consumed, credit, cursor, options, stream } = this
     const owner = bus.ownerFor(filter)
     if (owner === undefined || stream === undefined) return undefined
-    const next = consumed === 0 ? (cursor?.startOffset ?? 0) : this.chunkAt + this.chunkSize
+    const next = Math.max(cursor?.startOffset ?? 0, this.readTo)
     return {
       kind: 'subscription',
       ...owner,
@@ -153,6 +155,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
       credit,
       consumed,
       offset: consumed === 0 ? next : this.chunkAt,
+      next: cursor === undefined ? undefined : next,
       lag: cursor === undefined ? 0 : Math.max(0, stream.end.next - next),
       active,
       singleActive: options.singleActive,
@@ -212,8 +215,8 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
       this.credit--
       this.consumed += cursor.header.records
       this.chunkAt = cursor.header.firstOffset
-      this.chunkSize = cursor.header.records
     }
+    this.readTo = cursor.header.firstOffset + cursor.header.records
     cursor.pass()
     return true
   }

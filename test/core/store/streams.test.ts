@@ -357,7 +357,7 @@ describe('a lowered limit of size', () => {
     log?.configure({ ...unlimited, bytesMax: 1 })
     store.commit()
     expect(segments(path)).toHaveLength(1)
-    expect(owner.advanced).toHaveBeenLastCalledWith(expect.anything(), 90)
+    expect(owner.advanced).toHaveBeenLastCalledWith(expect.anything(), 90, expect.any(Number))
     expect(store.commit()).toBe('idle')
   })
 })

@@ -47,7 +47,7 @@ test.each<[OffsetSpec, object]>([
   const owner = { restored: () => {}, advanced: () => {} }
   const stream = streams.open(1, 's', settings, owner as never)
   const end = { base: 100, position: 2000, next: 120, lastChunk: 110 }
-  streams.restore(1, end, 0, new Map(), new Map())
+  streams.restore(1, end, 0, 0, new Map(), new Map())
   stream.openCursor({ from, filter: undefined, matchUnfiltered: false } as never, {} as never)
   streams.flush()
   const reader = new RingReader(ring)

@@ -2,6 +2,7 @@
 
 import { readFileSync, rmSync, truncateSync } from 'node:fs'
 import { afterEach, expect, test, vi } from 'vitest'
+import type { StreamLog } from '../../../../core/log/stream-log.ts'
 import { nodeDisk } from '../../../../core/store/files/disk.ts'
 import { streamFolder } from '../../../../core/store/files/layout.ts'
 import { indexPath, segmentPath } from '../../../../core/store/streams/stream-files.ts'
@@ -117,4 +118,22 @@ test('a segment without snapshots, as older builds wrote it, gets one with its n
   storeOffset()
   store.commit()
   expect(lastSnapshotOf(writer.folder)).toBe(writer.end().position)
+})
+
+test('offsets that are stored and removed in one commit end as the last of these has left them', () => {
+  const shard = newFolder()
+  const { folder } = write({ folder: streamFolder(shard, 1), readers: 3 })
+  let stream: StreamLog | undefined
+  const store = new StoreBench(shard, [], {
+    prepare: ({ log }) => {
+      stream = log.openStream(1, 's', settings, { restored: () => {}, advanced: () => {} })
+    },
+  })
+  stream?.storeOffset('reader 0', 7)
+  stream?.removeOffset('reader 0')
+  stream?.removeOffset('reader 1')
+  stream?.storeOffset('reader 1', 8)
+  store.commit()
+  const { offsets } = scanStream(fastDisk, folder, true).tracking
+  expect(Object.fromEntries(offsets)).toEqual({ 'reader 1': 8, 'reader 2': 2 })
 })
