@@ -11,14 +11,22 @@ const archive = 'gateways/http/docs.json.br'
 export function buildDocs() {
   return buildIfChanged(archive, async () => {
     const { Eleventy } = await import('@11ty/eleventy')
-    const { configure, layout, linkedFiles, sitePath } = await import('./eleventy.js')
+    const { configure, layout, linkedFiles, sectionsByPage, sitePath } = await import(
+      './eleventy.js'
+    )
     const pages = await new Eleventy('.', 'dist', { configPath: false, config: configure }).toJSON()
     const rendered = new Map(pages.map((page) => [posix.normalize(page.inputPath), page.content]))
     const files = {}
-    for (const path of [...linkedFiles].sort()) {
+    const paths = [...linkedFiles].sort()
+    for (const path of paths) {
       files[sitePath(path)] =
         rendered.get(path) ?? readFileSync(path, path.endsWith('.png') ? 'base64' : 'utf8')
     }
+    files['search.json'] = JSON.stringify(
+      paths
+        .filter((path) => sectionsByPage.has(path))
+        .map((path) => ({ path: sitePath(path), sections: sectionsByPage.get(path) })),
+    )
     writeArchive(archive, files)
     return [layout, ...linkedFiles].map((path) => join(root, path))
   })

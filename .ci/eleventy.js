@@ -12,6 +12,12 @@ export const layout = `${guide}/layout.njk`
 /** Rendering a page adds the files that it links to. */
 export const linkedFiles = new Set()
 
+/** What the search looks through: by the path of each page, its sections as `{ id, title, text }`. */
+export const sectionsByPage = new Map()
+
+/** Pages give the broker's usual address, but the reader's may be another. */
+const usualAddress = 'http://localhost:15672'
+
 /** The path in the site. Proxies often refuse folders whose names begin with a dot. */
 export const sitePath = (path) =>
   posix
@@ -34,7 +40,7 @@ export function configure(eleventy) {
   eleventy.addGlobalData('chapters', readChapters)
   eleventy.addPreprocessor('comments', 'md', (_, text) => text.replace(/^<!--.*-->$/gm, ''))
   eleventy.addFilter('heading', (text) => /^# (.*)/m.exec(text)?.[1])
-  eleventy.addFilter('toManagement', (path) => '../'.repeat(sitePath(path).split('/').length))
+  eleventy.addFilter('toManagement', toManagement)
   eleventy.addFilter('link', function (path) {
     return link(this.page, path)
   })
@@ -42,6 +48,7 @@ export function configure(eleventy) {
     markdown.set({ highlight, html: false })
     markdown.use(anchor, { slugify, permalink: anchor.permalink.headerLink(), level: 2 })
     markdown.core.ruler.push('site', adaptTokens)
+    markdown.core.ruler.push('search', collectSections)
   })
 }
 
@@ -62,6 +69,8 @@ function link(page, path) {
   return posix.relative(posix.dirname(sitePath(page.inputPath)), sitePath(path))
 }
 
+const toManagement = (path) => '../'.repeat(sitePath(path).split('/').length)
+
 const highlight = (code, language) =>
   highlighter.getLanguage(language) ? highlighter.highlight(code, { language }).value : ''
 
@@ -81,9 +90,26 @@ function adaptTokens({ tokens, env }) {
   }
 }
 
+function collectSections({ tokens, env }) {
+  const sections = []
+  for (const [index, token] of tokens.entries()) {
+    const section = sections.at(-1)
+    const text = token.children?.map(({ content }) => content).join('') ?? token.content
+    if (token.type === 'heading_open') sections.push({ id: token.attrGet('id') ?? '', text: '' })
+    else if (tokens[index - 1]?.type === 'heading_open') section.title = text
+    else if (section !== undefined && text !== '') section.text += `${text} `
+  }
+  sectionsByPage.set(posix.normalize(env.page.inputPath), sections)
+}
+
 /** Links to folders become plain text. */
 function resolveLink(token, attribute, page) {
   const url = token.attrGet(attribute)
+  if (url.startsWith(usualAddress)) {
+    token.attrSet(attribute, toManagement(page.inputPath) + url.slice(usualAddress.length + 1))
+    token.attrSet('class', 'to-broker')
+    return
+  }
   if (/^(\w+:|#)/.test(url)) return
   const [target, heading = ''] = url.split(/(?=#)/)
   const path = posix.join(posix.dirname(page.inputPath), target)

@@ -5,8 +5,9 @@ import { redirectToFolder, StaticSite } from './static-site.ts'
 
 const docs = new StaticSite(new URL('./docs.json.br', import.meta.url))
 
-/** The site has no scripts. */
-const contentPolicy = "default-src 'none'; style-src 'self'; img-src 'self'; base-uri 'none'"
+/** The site runs nothing but its own script, which fetches the text that it searches. */
+const contentPolicy =
+  "default-src 'none'; script-src 'self'; connect-src 'self'; style-src 'self'; img-src 'self'; base-uri 'none'"
 
 export function addDocsRoutes(server: FastifyInstance): void {
   server.get('/docs', async (request, reply) => {

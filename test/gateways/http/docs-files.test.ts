@@ -7,6 +7,8 @@ import { filesBelow, root } from '../../support/source-tree.ts'
 
 const server = fastify({ routerOptions: { ignoreTrailingSlash: true } })
 const base = '/behind/proxy/docs/'
+/** The management page and the reference of the API. */
+const toBroker = /^\/behind\/proxy\/(api\/.*)?$/
 const pages = new Map<string, string>()
 const links = new Set([base])
 
@@ -22,7 +24,7 @@ beforeAll(async () => {
     if (!String(headers['content-type']).startsWith('text/html')) continue
     for (const [, target = ''] of body.matchAll(/ (?:href|src)="(?!\w+:)(.*?)"/g)) {
       const { pathname, hash } = new URL(target, `http://broker${path}`)
-      if (pathname !== '/behind/proxy/') links.add(pathname + hash)
+      if (!toBroker.test(pathname)) links.add(pathname + hash)
     }
   }
 })
@@ -33,6 +35,11 @@ test('every link leads to a file and a heading, also below a path prefix', () =>
     return !pages.get(path)?.includes(heading === undefined ? '' : `id="${heading}"`)
   })
   expect(broken).toEqual([])
+})
+
+test('no link assumes the usual port', () => {
+  const assuming = [...pages].filter(([, body]) => /href="[^"]*:15672/.test(body))
+  expect(assuming.map(([path]) => path)).toEqual([])
 })
 
 test('every Markdown page can be reached from core/guide/README.md', () => {
