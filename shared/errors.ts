@@ -1,5 +1,7 @@
 // The reply codes of AMQP 0-9-1 and errors as values: what a peer did wrong is told, never thrown.
 
+import type { Limit } from './limit-names.ts'
+
 /** AMQP 0-9-1 reply codes by the name that opens their text (RabbitMQ's spelling). */
 export const ReplyCode = {
   CONTENT_TOO_LARGE: 311,
@@ -80,6 +82,8 @@ export type Reason =
 /** What a shard answers when it does not do what it was asked. */
 export interface Refusal extends PeerError {
   readonly reason: Reason
+  /** The limit that is reached, if it is one that operators can look at. */
+  readonly limit?: Limit
   /** For a login that is throttled: when its password would be checked again. */
   readonly retryAfterMs?: number
   /** For such a login: what else is sure to be refused, so that its gateway need not ask. */

@@ -193,6 +193,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
     if (isNowhere(to)) return this.fail(death, open, isNowhere(all) ? 'noRoute' : 'cycle')
     if (this.state.copyLimit.holdsBackDeadLetter(death.record, death.row, to))
       return this.holdBack(death)
+    this.cycles.noteCircle(this.entry.deaths, death.queue.id)
     return this.send(death, open, to) ? 'handled' : 'lacksRoom'
   }
 

@@ -11,6 +11,8 @@ import { without } from './destinations.ts'
 
 /** With up to six queues that dead-letter to each other, a message never reaches this. */
 const copiesMax = 1000
+/** Retries usually give up before. */
+const rejectionsMax = 10
 
 export class DeathCycles {
   private readonly state: ShardState
@@ -27,6 +29,20 @@ export class DeathCycles {
     if (queue === undefined || !isDeathCycle(deaths, queue.name)) return false
     this.reportOnce(queue, 'dead letters that come back to it are dropped')
     return true
+  }
+
+  /**
+   * Remembers for operators that a message with these deaths keeps coming back to the queue `id`. Only rejections
+   * count, since every other cycle ends after one round.
+   */
+  noteCircle(deaths: readonly PastDeath[], id: number): void {
+    const latest = deaths[0]
+    if (latest?.reason !== 'rejected' || latest.count <= rejectionsMax) return
+    const counts = this.state.queues.get(id)?.counts
+    if (counts === undefined) return
+    const passed = deaths.filter(({ count, queue }) => count > 1 && queue !== latest.queue)
+    const way = [...new Set(passed.map(({ queue }) => queue))].reverse()
+    counts.circle = { rejections: latest.count, way, at: this.state.clock.wall }
   }
 
   /**

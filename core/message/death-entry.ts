@@ -21,6 +21,8 @@ import { furtherKeysOf } from './further-keys.ts'
 export interface PastDeath {
   readonly queue: string
   readonly reason: string
+  /** How often it has died there for that reason. */
+  readonly count: number
 }
 
 /** Where the dead-lettered message is published to. */
@@ -177,7 +179,6 @@ export class DeathEntry {
     const sizeAt = writer.reserve(4)
     const past = this.copyHeaders(diedBefore)
     this.deaths.length = 0
-    this.deaths.push({ queue, reason })
     writer.raw(headX)
     const arrayAt = writer.reserve(4)
     this.writeDeaths(past, exchange, keys, queue, reason, seconds)
@@ -237,6 +238,8 @@ export class DeathEntry {
     const again = past?.find((death) => isDeathOf(death, queue, reason))
     if (again === undefined) this.writeNewDeath(exchange, keys, queue, reason, seconds)
     else writeValue(writer, countedUp(again))
+    const before = again?.type === 'F' ? pastDeath(again.value).count : 0
+    this.deaths.push({ queue, reason, count: before + 1 })
     if (past === undefined) return
     for (const death of past) {
       if (death === again || death.type !== 'F') continue
@@ -307,7 +310,7 @@ export class DeathEntry {
  * there before, and no consumer has rejected it since. After a rejection it may, since a client has
  * decided so. `deaths` has the newest first.
  */
-export function isDeathCycle(deaths: readonly PastDeath[], queue: string): boolean {
+export function isDeathCycle(deaths: readonly Omit<PastDeath, 'count'>[], queue: string): boolean {
   for (const death of deaths) {
     if (death.reason === 'rejected') return false
     if (death.queue === queue) return true
@@ -326,6 +329,7 @@ function pastDeath(death: FieldTable): PastDeath {
   return {
     queue: String(fieldOf(death, 'queue')?.value),
     reason: String(fieldOf(death, 'reason')?.value),
+    count: Number(fieldOf(death, 'count')?.value),
   }
 }
 

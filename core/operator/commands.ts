@@ -41,6 +41,7 @@ import {
   redriveStatus,
 } from './queue-commands.ts'
 import { tailQueue } from './queue-tail.ts'
+import { troubleOf } from './queue-trouble.ts'
 import type { Redrives } from './redrive.ts'
 import { deleteTrace, joinTraces, listTraces, readTrace, startTrace } from './trace-commands.ts'
 
@@ -99,8 +100,8 @@ interface ShardCommand<K extends CommandName> {
 }
 
 const shardCommands: { readonly [K in CommandName]?: ShardCommand<K> } = {
-  queueStatus: onQueue((_context, queue, record, _command, done) =>
-    done(queueStatus(queue, record)),
+  queueStatus: onQueue(({ state }, queue, record, _command, done) =>
+    done({ ...queueStatus(queue, record), ...troubleOf(queue, state.clock.now) }),
   ),
   peekQueue: onQueue(({ state }, queue, _record, command, done) =>
     peekQueue(state, queue, command, done),
@@ -127,6 +128,14 @@ const shardCommands: { readonly [K in CommandName]?: ShardCommand<K> } = {
     done(queueConsumers(queue, record, command)),
   ),
   closeConnections: onShard(() => registryShard, closeConnections),
+  openCounts: onShard(
+    () => registryShard,
+    ({ openCounts }, { limits }) => ({ counts: limits.map((limit) => openCounts.usedOf(limit)) }),
+  ),
+  refusingLimits: onShard(
+    () => registryShard,
+    ({ clock, openCounts }) => ({ items: openCounts.refusing.list(clock.wall) }),
+  ),
   loginAttempts: onShard(
     () => registryShard,
     ({ loginAttempts }, { bySource }) => ({ items: loginAttempts.list(bySource) }),

@@ -1,6 +1,8 @@
 // What has happened in a queue since the node was started. Plain fields: they are written to shared memory
 // at the end of a turn (see core/state/shard-counters.ts), and not once per message.
 
+import type { DeathCircle } from '../../shared/bus/queue-trouble.ts'
+
 export class QueueCounts {
   /** Set while the queue is on the shard's list of those whose counts have changed. */
   isChanged: boolean = false
@@ -26,4 +28,6 @@ export class QueueCounts {
   diedOfDeliveries: number = 0
   deadLettersDropped: number = 0
   endlessReturns: number = 0
+  /** It is not written to shared memory, but told to who asks. */
+  circle: DeathCircle | undefined = undefined
 }

@@ -108,6 +108,18 @@ export class Unacked {
     return this.used === 0 ? Number.POSITIVE_INFINITY : (this.times[this.head] as number)
   }
 
+  /** When each of these holders got the newest of its unsettled deliveries. */
+  newestTimes(holders: ReadonlySet<number>): Map<number, number> {
+    const found = new Map<number, number>()
+    for (let place = this.used - 1; place >= 0 && found.size < holders.size; place--) {
+      const slot = (this.head + place) & this.mask
+      const holder = this.holders[slot] as number
+      if ((this.rows[slot] as number) >= 0 && holders.has(holder))
+        found.getOrInsert(holder, this.times[slot] as number)
+    }
+    return found
+  }
+
   /** How many of the slots in use have ids before `id`. */
   private search(id: number): number {
     let low = 0

@@ -326,6 +326,9 @@ export class Declarations {
     if (!isLogin(op) && this.awaitsIds()) return void this.awaitingIds.push(asked.again)
     const decision = this.withinAllowance(this.registry.decide(op, actor, stats), actor)
     if (decision.kind === 'refused') {
+      const { clock, openCounts } = this.context.state
+      const { limit } = decision.error
+      if (limit !== undefined) openCounts.refusing.add(limit, clock.wall)
       // A refusal can show an earlier decision too, such as a deletion that a crash would undo.
       const refuse = (): void => done({ error: decision.error })
       if (this.mustWait(op)) this.enter([], refuse, asked)

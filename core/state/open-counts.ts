@@ -1,7 +1,9 @@
 // How many connections and channels are open for each user and vhost. Limits are checked against these
 // counts.
 
+import type { Limit } from '../../shared/limit-names.ts'
 import type { ShardConnection } from './connections.ts'
+import { RefusingLimits } from './refusing-limits.ts'
 
 /** A count for each name. */
 export class CountsByName {
@@ -50,4 +52,11 @@ export class OpenCounts {
   readonly userConnections: UserConnections = new UserConnections()
   /** Only channels that clients have numbered count, not those that gateways open for other protocols. */
   readonly userChannels: CountsByName = new CountsByName()
+  readonly refusing: RefusingLimits = new RefusingLimits()
+
+  /** What counts for a limit on the connections or channels of a vhost or a user. */
+  usedOf({ name, owner, scope }: Limit): number {
+    if (scope === 'vhost') return this.vhostConnections.of(owner)
+    return (name === 'max-channels' ? this.userChannels : this.userConnections).of(owner)
+  }
 }

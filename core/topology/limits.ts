@@ -4,6 +4,7 @@
 import type { Limits } from '../../shared/bus/commands.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { connectionRefusal } from '../../shared/errors.ts'
+import type { Limit } from '../../shared/limit-names.ts'
 import type { VhostRecord } from '../../shared/topology/records.ts'
 import { limitReached } from './refusals.ts'
 
@@ -21,9 +22,8 @@ export function checkVhostConnections(
 ): Refusal | undefined {
   const max = limitOf(vhost.limits, 'max-connections')
   if (max === undefined || open < max) return undefined
-  return connectionRefusal(
-    'limit',
-    'NOT_ALLOWED',
+  return notAllowed(
+    { scope: 'vhost', owner: vhost.name, name: 'max-connections', max },
     `access to vhost '${vhost.name}' refused for user '${user}': ` +
       `connection limit (${max}) is reached`,
   )
@@ -37,9 +37,8 @@ export function checkUserConnections(
 ): Refusal | undefined {
   const max = limitOf(limits, 'max-connections')
   if (max === undefined || open < max) return undefined
-  return connectionRefusal(
-    'limit',
-    'NOT_ALLOWED',
+  return notAllowed(
+    { scope: 'user', owner: user, name: 'max-connections', max },
     `connection refused for user '${user}': user connection limit (${max}) is reached`,
   )
 }
@@ -48,9 +47,8 @@ export function checkUserConnections(
 export function checkUserChannels(limits: Limits, user: string, open: number): Refusal | undefined {
   const max = limitOf(limits, 'max-channels')
   if (max === undefined || open < max) return undefined
-  return connectionRefusal(
-    'limit',
-    'NOT_ALLOWED',
+  return notAllowed(
+    { scope: 'user', owner: user, name: 'max-channels', max },
     `number of channels opened for user '${user}' has reached the maximum allowed ` +
       `user limit of (${max})`,
   )
@@ -60,7 +58,18 @@ export function checkUserChannels(limits: Limits, user: string, open: number): R
 export function checkVhostQueues(vhost: VhostRecord, queue: string): Refusal | undefined {
   const max = limitOf(vhost.limits, 'max-queues')
   if (max === undefined || vhost.queues.size < max) return undefined
-  return limitReached(
+  return tooMany(
+    { scope: 'vhost', owner: vhost.name, name: 'max-queues', max },
     `cannot declare queue '${queue}': queue limit in vhost '${vhost.name}' (${max}) is reached`,
   )
+}
+
+/** Refuses (406) one more queue, exchange or vhost than a limit allows. */
+export function tooMany(limit: Limit, explanation: string): Refusal {
+  return { ...limitReached(explanation), limit }
+}
+
+/** Refuses (530) one more connection or channel than a limit allows. */
+export function notAllowed(limit: Limit, explanation: string): Refusal {
+  return { ...connectionRefusal('limit', 'NOT_ALLOWED', explanation), limit }
 }

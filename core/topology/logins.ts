@@ -3,6 +3,7 @@
 import type { Replies } from '../../shared/bus/replies.ts'
 import type { Reason, Refusal } from '../../shared/errors.ts'
 import { connectionRefusal } from '../../shared/errors.ts'
+import { nodeLimit } from '../../shared/limit-names.ts'
 import {
   hasExpired,
   isSlowHash,
@@ -15,7 +16,12 @@ import { isSameUser } from '../../shared/topology/records.ts'
 import { rightsOf } from '../../shared/topology/rights.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { answered, refused, unchanged } from './decision.ts'
-import { checkUserChannels, checkUserConnections, checkVhostConnections } from './limits.ts'
+import {
+  checkUserChannels,
+  checkUserConnections,
+  checkVhostConnections,
+  notAllowed,
+} from './limits.ts'
 import { vhostNotFound } from './refusals.ts'
 import type { Authenticate, OpenChannel, OpenConnection } from './registry-op.ts'
 
@@ -48,8 +54,8 @@ export function openConnection(
   const { connectionCountMax } = context.settings
   const isLimited = op.ignoresLimits !== true
   if (isLimited && connectionCountMax !== undefined && (op.open ?? 0) >= connectionCountMax) {
-    const limit = `node connection limit (${connectionCountMax}) is reached`
-    return refused(connectionRefusal('limit', 'NOT_ALLOWED', `connection refused: ${limit}`))
+    const text = `connection refused: node connection limit (${connectionCountMax}) is reached`
+    return refused(notAllowed(nodeLimit('max_connections', connectionCountMax), text))
   }
   const vhost = context.topology.vhosts.get(op.vhost)
   if (vhost === undefined) {

@@ -139,6 +139,8 @@ export type DelayCommandName = 'listDelayed' | 'cancelDelayed' | 'deliverDelayed
 export type ClientCommandName =
   | 'closeConnections'
   | 'listConsumers'
+  | 'openCounts'
+  | 'refusingLimits'
   | 'loginAttempts'
   | 'forgetLoginAttempts'
   | 'throttledLogins'

@@ -3,11 +3,13 @@
 
 import type { Declaration } from '../definitions/declared-topology.ts'
 import type { Refusal } from '../errors.ts'
+import type { Limit, LimitRefusals } from '../limit-names.ts'
 import type { BasicProperties } from '../message/properties.ts'
 import type { FieldTable } from '../message/value.ts'
 import type { QueueSettings, QueueTypeName } from '../queue-settings.ts'
 import type { NamedPassword, StoredPassword } from '../topology/passwords.ts'
 import type { Answered, Done } from './answered.ts'
+import type { QueueTrouble } from './queue-trouble.ts'
 import type { TraceCommand, TraceReplies } from './trace-commands.ts'
 
 /** What a command asks. `undefined` is as good as a field that is missing. */
@@ -301,6 +303,9 @@ export type ClientCommand =
       readonly op: 'loginAttempts'
       readonly bySource: boolean
     }
+  /** How many connections or channels count for each of these limits of vhosts and users. */
+  | { readonly op: 'openCounts'; readonly limits: readonly Limit[] }
+  | { readonly op: 'refusingLimits' }
   | { readonly op: 'forgetLoginAttempts' }
   | { readonly op: 'throttledLogins' }
   | { readonly op: 'clearThrottledLogins' }
@@ -357,7 +362,7 @@ export interface CommandReplies extends TraceReplies {
   readonly deleteDeclared: DeclarationProgress
   readonly pauseQueue: Done
   readonly resumeQueue: Done
-  readonly queueStatus: {
+  readonly queueStatus: QueueTrouble & {
     readonly messages: number
     readonly unacknowledged: number
     readonly consumers: number
@@ -389,6 +394,8 @@ export interface CommandReplies extends TraceReplies {
   readonly closeConnections: { readonly closed: number }
   readonly listConsumers: ConsumerPage
   readonly loginAttempts: { readonly items: readonly LoginCounts[] }
+  readonly openCounts: { readonly counts: readonly number[] }
+  readonly refusingLimits: { readonly items: readonly LimitRefusals[] }
   readonly forgetLoginAttempts: Done
   readonly throttledLogins: { readonly items: readonly ThrottledLogins[] }
   readonly clearThrottledLogins: Done

@@ -28,6 +28,8 @@ export interface LinkStatus {
   readonly since: number
   /** Why it has failed, or why its destination does not take messages while it runs. */
   readonly reason: string | undefined
+  /** When a link that has failed tries again, in milliseconds; 0: it is trying now. Undefined: it does not. */
+  readonly retryInMs?: number | undefined
   /** `flow`: messages wait for the destination. `blocked`: that has an alarm, or refuses them. */
   readonly flow: 'running' | 'flow' | 'blocked'
   /** Messages that the destination has taken since the link was started on this node. */

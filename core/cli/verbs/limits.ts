@@ -8,6 +8,21 @@ import { parseJson } from './json-argument.ts'
 import type { ListVerb } from './listing.ts'
 import { listVerb } from './listing.ts'
 
+export const listLimits: Verb = listVerb({
+  name: 'list_limits',
+  about: 'list the limits of the node, virtual hosts and users, with their use',
+  banner: () => 'Listing limits ...',
+  path: () => '/limits',
+  columns: {
+    scope: 'scope',
+    owner: 'owner',
+    name: 'name',
+    used: 'used',
+    max: 'max',
+    refused: 'refused',
+  },
+})
+
 /** Makes a verb that prints a table, or only the limits as JSON unless `isForAll`. */
 export function limitsVerb(
   list: Omit<ListVerb, 'columns'>,

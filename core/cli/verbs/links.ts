@@ -29,6 +29,7 @@ const shovelColumns = {
   forwarded: 'forwarded',
   last_changed: 'timestamp',
   termination_reason: 'reason',
+  next_attempt_in: 'next_attempt_in',
 }
 
 const federationColumns = {
@@ -45,6 +46,7 @@ const federationColumns = {
   forwarded: 'forwarded',
   last_changed: 'timestamp',
   error: 'error',
+  next_attempt_in: 'next_attempt_in',
 }
 
 export const linkVerbs: readonly Verb[] = [

@@ -3,7 +3,7 @@
 import { vhostLimitNames } from '../../../shared/topology/limit-names.ts'
 import { path } from '../client/api.ts'
 import type { Argument, Options, Verb } from '../verb.ts'
-import { limitsVerb, parseLimits } from './limits.ts'
+import { limitsVerb, listLimits, parseLimits } from './limits.ts'
 import { listVerb, sameNames } from './listing.ts'
 
 const vhostArgument: Argument = { name: 'vhost', choices: 'vhosts' }
@@ -69,6 +69,7 @@ export const vhostVerbs: readonly Verb[] = [
       return undefined
     },
   },
+  listLimits,
   limitsVerb(
     {
       name: 'list_vhost_limits',

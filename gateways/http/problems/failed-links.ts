@@ -5,7 +5,7 @@ import type { LinkStatus } from '../../../shared/links/status.ts'
 import { askLinks } from '../link-status.ts'
 import type { Problem } from './problem.ts'
 import type { Watch } from './watch.ts'
-import { count } from './words.ts'
+import { count, duration } from './words.ts'
 import { worst } from './worst.ts'
 
 /** What has not happened for so long has stopped. */
@@ -51,18 +51,17 @@ function downProblems(links: readonly LinkStatus[]): Problem[] {
     ({ since }) => -since,
     ({ vhost }) => vhost,
   )
-  return oldest.map(({ kind, since, title, vhost }) => {
+  return oldest.map((status) => {
+    const { kind, reason = '', since, title, vhost } = status
     const link = { type: 'link', kind, ...(vhost === undefined ? {} : { vhost }) } as const
     return {
       code: 'link_down',
       severity: 'warning',
-      // The reason is left out, since it names hosts and users.
-      text: `The ${title} has failed, and moves no messages.`,
+      text: `The ${title} has failed, and moves no messages: ${reason.replace(/\.$/, '')}.`,
       object: { ...link, name: title },
       since,
-      remedy: {
-        text: `Its status says why: see ${kind === 'mqtt-bridge' ? '/api/mqtt-bridges' : `warren ${kind}_status`}.`,
-      },
+      remedy: { text: nextStepOf(status) },
+      // The reason names hosts and users.
       withoutDetails: {
         text: 'A shovel, federation link or MQTT bridge has failed, and moves no messages.',
         object: { ...link, name: '' },
@@ -70,4 +69,11 @@ function downProblems(links: readonly LinkStatus[]): Problem[] {
       },
     }
   })
+}
+
+function nextStepOf({ retryInMs, state }: LinkStatus): string {
+  const mend = 'Remove the cause, or change its definition.'
+  if (state !== 'failed' || retryInMs === 0) return `It is trying again. ${mend}`
+  if (retryInMs !== undefined) return `It tries again in ${duration(retryInMs)}. ${mend}`
+  return 'It does not try again by itself. Remove the cause and restart it, or change its definition.'
 }

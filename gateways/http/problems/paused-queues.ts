@@ -27,7 +27,7 @@ export function findPausedQueues(watch: Watch): Problem[] {
       since,
       remedy: {
         text: 'Resume the queue.',
-        request: { method: 'PUT', path: `/api/queues/${path}/resume` },
+        request: { method: 'PUT', path: `/api/queues/${path}/resume`, label: 'Resume the queue' },
       },
     }
   })

@@ -16,6 +16,8 @@ export interface Problem {
   /** A whole sentence. */
   readonly text: string
   readonly object: ProblemObject
+  /** The client that causes it, if that is not the object. */
+  readonly client?: { readonly connection: string; readonly user: string }
   /** Since when it has been seen, in milliseconds since 1970. */
   readonly since: number
   readonly remedy: Remedy
@@ -25,10 +27,10 @@ export interface Problem {
 
 /** What has the problem. Without a vhost, it concerns everybody. */
 export interface ProblemObject {
-  readonly type: 'node' | 'queue' | 'exchange' | 'connection' | 'link'
+  readonly type: 'node' | 'vhost' | 'user' | 'queue' | 'exchange' | 'connection' | 'link'
   /** Only of a link: `shovel`, `federation` or `mqtt-bridge`. */
   readonly kind?: string
-  /** Only of a connection, which that user and those with the tag `monitoring` may see. */
+  /** Only of a user or a connection, which that user and those with the tag `monitoring` may see. */
   readonly user?: string
   readonly vhost?: string
   readonly name: string
@@ -38,7 +40,13 @@ export interface ProblemObject {
 export interface Remedy {
   readonly text: string
   /** The request to the API that does it, where one is enough. */
-  readonly request?: { readonly method: string; readonly path: string; readonly body?: Json }
+  readonly request?: {
+    readonly method: string
+    readonly path: string
+    readonly body?: Json
+    /** What it does, in the words for a button. */
+    readonly label: string
+  }
 }
 
 /** Finds the problems of one kind. */

@@ -20,6 +20,7 @@ import { findHeldPublishers } from './held-publishers.ts'
 import { findOpenFiles } from './open-files.ts'
 import { findPausedQueues } from './paused-queues.ts'
 import type { Problem, ProblemKind, Severity } from './problem.ts'
+import { findRefusingLimits } from './refusing-limits.ts'
 import { findStuckConsumers } from './stuck-consumers.ts'
 import { findThrottledLogins } from './throttled-logins.ts'
 import { findUnconsumedQueues } from './unconsumed-queues.ts'
@@ -37,6 +38,7 @@ const kinds: readonly ProblemKind[] = [
   findUnusableTlsFiles,
   findDifferingNodes,
   findOpenFiles,
+  findRefusingLimits,
   findFailedLinks,
   findUnknownUpstreams,
   findThrottledLogins,

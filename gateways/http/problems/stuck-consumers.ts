@@ -1,48 +1,135 @@
 // Consumers have as many messages as they may have, and acknowledge none.
 
+import { setTimeout } from 'node:timers/promises'
+import type { FullConsumer } from '../../../shared/bus/queue-trouble.ts'
+import { fieldOf, textOf } from '../../../shared/message/value.ts'
+import { QueueColumn } from '../../../shared/statistics/columns.ts'
+import type { ConnectionFacts } from '../../host/client-facts.ts'
 import type { Problem } from './problem.ts'
 import type { BackloggedQueue, Watch } from './watch.ts'
 import { count, duration, named, waiting } from './words.ts'
 
-/** Work on a message may take long. */
+/** In a queue that grows. The page then shows it within half a minute, although it asks only every few seconds. */
+const growingPatienceMs = 20_000
+/** In other queues: work on a message may take long. */
 const patienceMs = 300_000
 /** A queue where it took longer before gets so many times the longest time. */
 const patienceFactor = 3
+/** Fewer messages than that come and go in the queue of any slow worker. */
+const growthMin = 10
+/** Counters have to be watched for so long before they show growth. */
+const firstRateMs = 1000
 
-export function findStuckConsumers(watch: Watch): Problem[] {
-  const { now } = watch
-  return watch
-    .backlogged(patienceMs, true, (backlog) => isStuck(backlog, now))
-    .map((backlog) => ({
-      code: 'consumers_stuck',
-      severity: 'warning',
-      text: textOf(backlog, now),
-      object: { type: 'queue', vhost: backlog.queue.vhost.name, name: backlog.queue.name },
-      since: backlog.since,
-      remedy: {
-        text:
-          backlog.unacknowledged > 0
-            ? 'See what the consumers do, and start them again if they hang. Others get their messages then.'
-            : 'See whether the consumers read from their connections and give credit, and start them again if not.',
-      },
-    }))
+export async function findStuckConsumers(watch: Watch): Promise<Problem[]> {
+  await awaitFirstRates(watch)
+  const suspects = watch.backlogged(
+    0,
+    true,
+    (backlog) => isGrowing(watch, backlog) || standsStill(backlog, watch.now),
+  )
+  // One client often has many queues.
+  const clients = new Map<string, Promise<ConnectionFacts[]>>()
+  const found = suspects.map(async (backlog) => {
+    const { fullConsumer: consumer } = await watch.troubleOf(backlog.queue)
+    if (consumer === undefined || consumer.idleMs < growingPatienceMs)
+      return standsStill(backlog, watch.now) ? [queueProblem(backlog, watch.now)] : []
+    const [client] = await clients.getOrInsertComputed(consumer.connection, (connection) =>
+      watch.api.clients.read('connection', { connection }),
+    )
+    const problem = consumerProblem(backlog, consumer, watch.now)
+    return [client === undefined ? problem : withClient(problem, backlog, consumer, client)]
+  })
+  return (await Promise.all(found)).flat()
 }
 
-function textOf(backlog: BackloggedQueue, now: number): string {
+/** Nothing is watched before the first request to the API, and that must not get "all is well" for an answer. */
+async function awaitFirstRates(watch: Watch): Promise<void> {
+  const leftMs = watch.startedAt + firstRateMs - watch.api.host.now()
+  if (leftMs > 0 && watch.backlogged(0, true, isHeldUp).length > 0) await setTimeout(leftMs)
+}
+
+function isHeldUp({ ready, unacknowledged }: BackloggedQueue): boolean {
+  return unacknowledged > 0 && ready >= growthMin
+}
+
+/** It has grown since its last delivery, or does so now by more than a message a second. */
+function isGrowing({ api }: Watch, backlog: BackloggedQueue): boolean {
+  if (!isHeldUp(backlog)) return false
+  if (backlog.ready - backlog.readyThen >= growthMin) return true
+  return api.statistics.queueCounters(backlog.queue).rate(QueueColumn.ready) > 1
+}
+
+function standsStill(backlog: BackloggedQueue, now: number): boolean {
+  const { longestMs, queue, since, unacknowledged } = backlog
+  if (now - since < Math.max(patienceMs, patienceFactor * longestMs)) return false
+  // The messages that wait may be those that are to be delivered again later.
+  return unacknowledged > 0 || queue.settings.delayedRetry === undefined
+}
+
+function queueProblem(backlog: BackloggedQueue, now: number): Problem {
   const { consumers, queue, ready, since, unacknowledged } = backlog
   const who = `The ${count(consumers, 'consumer')} of ${named(queue)}`
   const [have, they] = consumers === 1 ? ['has', 'it'] : ['have', 'they']
   const time = duration(now - since)
   if (unacknowledged === 0) {
-    return `${who} ${have} taken nothing for ${time}, though ${waiting(ready)}.`
+    return stuck(
+      backlog,
+      `${who} ${have} taken nothing for ${time}, though ${waiting(ready)}.`,
+      'See whether the consumers read from their connections and give credit, and start them again if not.',
+    )
   }
   const held = `the ${count(unacknowledged, 'message')} that ${they} ${have}`
-  return `${who} ${have} acknowledged nothing for ${time}, and can get no more than ${held}, while ${waiting(ready)}.`
+  return stuck(
+    backlog,
+    `${who} ${have} acknowledged nothing for ${time}, and can get no more than ${held}, while ${waiting(ready)}.`,
+    'See what the consumers do, and start them again if they hang. Others get their messages then.',
+  )
 }
 
-function isStuck(backlog: BackloggedQueue, now: number): boolean {
-  const { longestMs, queue, since, unacknowledged } = backlog
-  if (now - since < Math.max(patienceMs, patienceFactor * longestMs)) return false
-  // The messages that wait may be those that are to be delivered again later.
-  return unacknowledged > 0 || queue.settings.delayedRetry === undefined
+function consumerProblem(backlog: BackloggedQueue, consumer: FullConsumer, now: number): Problem {
+  const problem = stuck(
+    backlog,
+    sentenceAbout('A consumer', backlog, consumer),
+    'If the client hangs, close its connection: its messages go back to the queue. If it is only slow, start more consumers.',
+  )
+  return { ...problem, since: Math.round(now - consumer.idleMs) }
+}
+
+function withClient(
+  problem: Problem,
+  backlog: BackloggedQueue,
+  consumer: FullConsumer,
+  { containerId, name, properties, user }: ConnectionFacts,
+): Problem {
+  const own = textOf(fieldOf(properties, 'connection_name')) ?? containerId
+  const path = `/api/connections/${encodeURIComponent(name)}`
+  return {
+    ...problem,
+    text: sentenceAbout(`Client '${own ?? name}' of user '${user}'`, backlog, consumer),
+    client: { connection: name, user },
+    remedy: {
+      ...problem.remedy,
+      request: { method: 'DELETE', path, label: 'Close its connection' },
+    },
+    withoutDetails: { text: problem.text },
+  }
+}
+
+function sentenceAbout(
+  who: string,
+  { queue, ready }: BackloggedQueue,
+  { idleMs, unacked }: FullConsumer,
+): string {
+  return `${who} holds ${count(unacked, 'message')} of ${named(queue)} and has acknowledged none for ${duration(idleMs)}, while ${waiting(ready)}.`
+}
+
+function stuck({ queue, since }: BackloggedQueue, text: string, remedy: string): Problem {
+  return {
+    code: 'consumers_stuck',
+    severity: 'warning',
+    text,
+    object: { type: 'queue', vhost: queue.vhost.name, name: queue.name },
+    since,
+    remedy: { text: remedy },
+  }
 }

@@ -1,15 +1,16 @@
 // What problems are found by: it looks at the counters every few seconds, and remembers for how long things
-// have been as they are. Nobody is asked.
+// have been as they are. Shards are asked only about queues whose counters look wrong.
 
 import { statfs } from 'node:fs/promises'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
+import type { QueueTrouble } from '../../../shared/bus/queue-trouble.ts'
 import { ExchangeColumn, QueueColumn } from '../../../shared/statistics/columns.ts'
 import type { QueueRecord } from '../../../shared/topology/records.ts'
 import { volumeOf } from '../../../shared/volume.ts'
 import type { Api } from '../api.ts'
+import { ApiError } from '../api-error.ts'
 import type { Backlog } from './backlogs.ts'
 import { Backlogs } from './backlogs.ts'
-import { DeadLetterRounds } from './dead-letter-rounds.ts'
 import { DiskHistory } from './disk-history.ts'
 import type { Growth } from './growing-counters.ts'
 import { GrowingCounters } from './growing-counters.ts'
@@ -24,6 +25,8 @@ const lookMs = 5000
 const pauseMs = 60_000
 /** A loss is not undone when it stops, so it is shown for longer. */
 const lossMs = 10 * 60_000
+/** A retry can wait for long. */
+export const retryMs: number = 15 * 60_000
 
 /** A queue with the messages that wait in it. */
 export interface BackloggedQueue extends Backlog {
@@ -33,7 +36,8 @@ export interface BackloggedQueue extends Backlog {
 export class Watch {
   readonly api: Api
   readonly disk: DiskHistory
-  readonly rounds: DeadLetterRounds
+  /** When it began to look, by the monotonic clock. */
+  readonly startedAt: number
   readonly held: HeldConnections
   /** Since when each alarm is on. */
   readonly alarms: Map<AlarmName, number>
@@ -43,6 +47,7 @@ export class Watch {
   private readonly overflows: readonly GrowingCounters[]
   private readonly drops: readonly GrowingCounters[]
   private readonly returns: readonly GrowingCounters[]
+  private readonly deadLetters: readonly GrowingCounters[]
   private readonly droppedDeadLetters: readonly GrowingCounters[]
   private readonly droppedWhenDue: readonly GrowingCounters[]
   private readonly endlessReturns: readonly GrowingCounters[]
@@ -52,7 +57,7 @@ export class Watch {
     const { counters } = api.host
     this.api = api
     this.disk = new DiskHistory()
-    this.rounds = new DeadLetterRounds(api)
+    this.startedAt = api.host.now()
     this.held = new HeldConnections(api)
     this.alarms = new Map()
     this.lengths = counters.map(({ queues }) => new LengthTrends(queues))
@@ -65,6 +70,9 @@ export class Watch {
     )
     this.returns = counters.map(
       ({ exchanges }) => new GrowingCounters(exchanges, [ExchangeColumn.returned], pauseMs),
+    )
+    this.deadLetters = counters.map(
+      ({ queues }) => new GrowingCounters(queues, [QueueColumn.deadLettered], retryMs, true),
     )
     this.droppedDeadLetters = counters.map(
       ({ queues }) => new GrowingCounters(queues, [QueueColumn.deadLettersDropped], lossMs, true),
@@ -99,8 +107,7 @@ export class Watch {
     for (const each of [...this.backlogs, ...this.lengths]) each.look(now)
     const { droppedDeadLetters, droppedWhenDue, drops, endlessReturns, overflows, returns } = this
     const growing = [overflows, drops, returns, droppedDeadLetters, droppedWhenDue, endlessReturns]
-    for (const each of growing.flat()) each.look(now)
-    this.rounds.look(now)
+    for (const each of [...growing.flat(), ...this.deadLetters]) each.look(now)
     void statfs(this.api.settings.data_dir).then(
       (stats) => this.disk.add(volumeOf(stats).freeBytes, now),
       () => undefined,
@@ -135,9 +142,24 @@ export class Watch {
     return this.backlogs[shard]?.of(id)
   }
 
+  /** Asks the shard of a queue. */
+  async troubleOf({ name, vhost }: QueueRecord): Promise<QueueTrouble> {
+    try {
+      return await this.api.command({ op: 'queueStatus', vhost: vhost.name, queue: name })
+    } catch (error) {
+      // The queue was deleted meanwhile, or its shard is getting a new leader.
+      if (error instanceof ApiError) return {}
+      throw error
+    }
+  }
+
   /** Queues that drop or refuse messages since they are full, and how many. */
   overflowing(): Iterable<Growth> {
     return sumOfShards(this.overflows)
+  }
+
+  deadLettering(): Iterable<Growth> {
+    return sumOfShards(this.deadLetters)
   }
 
   droppingDeadLetters(): Iterable<Growth> {

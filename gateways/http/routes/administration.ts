@@ -5,6 +5,7 @@ import type { Api } from '../api.ts'
 import { addFeatureRoutes } from './features.ts'
 import { addGlobalParameterRoutes } from './global-parameters.ts'
 import { addHealthRoutes } from './health.ts'
+import { addLimitUseRoutes } from './limit-use.ts'
 import { addUserLimitRoutes, addVhostLimitRoutes } from './limits.ts'
 import { addLoginAttemptRoutes } from './login-attempts.ts'
 import { addNodeRoutes } from './node.ts'
@@ -23,6 +24,7 @@ export function addAdministrationRoutes(server: FastifyInstance, api: Api): void
   addLoginAttemptRoutes(server, api)
   addVhostLimitRoutes(server, api)
   addUserLimitRoutes(server, api)
+  addLimitUseRoutes(server, api)
   addPermissionRoutes(server, api)
   addTopicPermissionRoutes(server, api)
   addPolicyRoutes(server, api)

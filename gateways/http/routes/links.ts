@@ -137,12 +137,17 @@ function renderLink(link: LinkStatus): Json {
     timestamp: new Date(since).toISOString().slice(0, 19).replace('T', ' '),
     vhost,
     ...fields,
+    next_attempt_in: link.state === 'failed' ? secondsOf(link.retryInMs) : undefined,
     blocked_status: link.state === 'running' ? flow : undefined,
     forwarded,
     rejected: link.rejected,
     pending,
     remaining_unacked: unconfirmed,
   }
+}
+
+function secondsOf(ms: number | undefined): number | null {
+  return ms === undefined ? null : Math.ceil(ms / 1000)
 }
 
 function renderShovel(link: LinkStatus): Json {

@@ -5,7 +5,7 @@ import type { FastifyInstance } from 'fastify'
 import type { Config } from '../../../shared/config/schema.ts'
 import { budgetFor } from '../../../shared/descriptor-budget.ts'
 import { warrenVersion } from '../../../shared/version.ts'
-import { hasAccess, visibleVhosts } from '../access.ts'
+import { hasAccess, visibleVhost, visibleVhosts } from '../access.ts'
 import type { Api } from '../api.ts'
 import { paramsOf, queryOf } from '../api.ts'
 import { notFound } from '../api-error.ts'
@@ -34,12 +34,16 @@ export function addOverviewRoutes(server: FastifyInstance, api: Api): void {
   server.get('/api/overview', management, (request, reply) => {
     const { host, statistics } = api
     const node = askedNode(request.raw)
-    const vhosts = visibleVhosts(api.topology, request.user)
+    const { vhost } = queryOf(request)
+    const vhosts =
+      vhost === undefined
+        ? visibleVhosts(api.topology, request.user)
+        : [visibleVhost(api.topology, request.user, String(vhost))]
     // Others see what is in their vhosts.
-    const seesAll = hasAccess(request.user, 'monitoring')
-    const totals = seesAll
-      ? statistics.ofNode(readSpans(queryOf(request)))
-      : statistics.ofVhosts(vhosts)
+    const monitors = hasAccess(request.user, 'monitoring')
+    const seesAll = monitors && vhost === undefined
+    const spans = readSpans(queryOf(request))
+    const totals = seesAll ? statistics.ofNode(spans) : statistics.ofVhosts(vhosts, spans)
     const json = {
       management_version: version,
       rates_mode: 'basic',
@@ -65,7 +69,7 @@ export function addOverviewRoutes(server: FastifyInstance, api: Api): void {
         queues: count(vhosts.map(({ queues }) => queues)),
       },
       node,
-      ...(seesAll && renderListeners(api, node)),
+      ...(monitors && renderListeners(api, node)),
     }
     return reply.send(objectFor(request, json))
   })

@@ -39,13 +39,19 @@ export function seesProblem(
   return vhost === undefined || seesVhost(topology, reader, vhost)
 }
 
-/** A problem with no more details than the reader would get from the lists of nodes and links. */
+/** A problem with no more details than the reader would get from the lists of nodes, links and connections. */
 export function problemFor(
   topology: Topology,
   reader: ApiUser,
   { withoutDetails, ...problem }: Problem,
 ): Problem {
-  return seesDetails(topology, reader, problem.object) ? problem : { ...problem, ...withoutDetails }
+  const { client, ...general } = problem
+  if (client?.user === reader.name) return problem
+  const isDetailed = seesDetails(topology, reader, problem.object)
+  const shown = isDetailed ? problem : { ...general, ...withoutDetails }
+  // Only administrators may close the connections of others.
+  const mayAct = client === undefined || hasAccess(reader, 'administrator')
+  return mayAct ? shown : { ...shown, remedy: { text: shown.remedy.text } }
 }
 
 function seesDetails(topology: Topology, reader: ApiUser, { type, vhost }: ProblemObject): boolean {

@@ -22,7 +22,7 @@ import { RatedSums } from './rated-sums.ts'
 import { RatedTable } from './rated-table.ts'
 
 const lookMs = 1000
-/** Histories of single queues and exchanges. Each takes up to 50 KB. */
+/** Histories of single queues, exchanges and vhosts. Each takes up to 50 KB. */
 const historiesMax = 498
 /** One that nobody reads is forgotten after this time. */
 const unreadMs = 3_600_000
@@ -176,18 +176,16 @@ export class Statistics {
     )
   }
 
-  /** What the queues and exchanges of these vhosts have together. */
-  ofVhosts(vhosts: readonly VhostRecord[]): Totals {
-    const queues = new Sum()
-    const exchanges = new Sum()
-    const now = this.host.now()
-    for (const vhost of vhosts) {
-      for (const { id, shard } of vhost.queues.values()) queues.add(this.queues[shard], id, now)
-      for (const { id } of vhost.exchanges.values()) {
-        for (const table of this.exchanges) exchanges.add(table, id, now)
-      }
-    }
-    return totalsOf(queues, exchanges)
+  /** What the queues and exchanges of these vhosts have together. Only a single vhost has a history. */
+  ofVhosts(vhosts: readonly VhostRecord[], spans: Spans = {}): Totals {
+    const queues = (): CounterSource => this.sumOfQueues(vhosts)
+    const exchanges = (): CounterSource => this.sumOfExchanges(vhosts)
+    const [only, other] = vhosts
+    if (only === undefined || other !== undefined) return totalsOf(queues(), exchanges())
+    return totalsOf(
+      this.withHistory(`queues of ${only.id}`, queueLayout.width, queues, spans),
+      this.withHistory(`exchanges of ${only.id}`, exchangeLayout.width, exchanges, spans),
+    )
   }
 
   consumerCount(): number {
@@ -228,6 +226,23 @@ export class Statistics {
     const [oldest] = this.histories.keys()
     if (this.histories.size > historiesMax && oldest !== undefined) this.histories.delete(oldest)
     return tellingOf(history, source, spans, now)
+  }
+
+  private sumOfQueues(vhosts: readonly VhostRecord[]): CounterSource {
+    const sum = new Sum()
+    const now = this.host.now()
+    for (const { queues } of vhosts)
+      for (const { id, shard } of queues.values()) sum.add(this.queues[shard], id, now)
+    return sum
+  }
+
+  private sumOfExchanges(vhosts: readonly VhostRecord[]): CounterSource {
+    const sum = new Sum()
+    const now = this.host.now()
+    for (const { exchanges } of vhosts)
+      for (const { id } of exchanges.values())
+        for (const table of this.exchanges) sum.add(table, id, now)
+    return sum
   }
 
   private look(): void {
@@ -321,13 +336,8 @@ class Sum implements CounterSource {
     }
   }
 
-  value(column: number): number {
-    return this.values[column] ?? 0
-  }
-
-  rate(column: number): number {
-    return this.rates[column] ?? 0
-  }
+  readonly value = (column: number): number => this.values[column] ?? 0
+  readonly rate = (column: number): number => this.rates[column] ?? 0
 }
 
 /** The rows of `id` in all tables, added up. */

@@ -61,6 +61,8 @@ export class Link {
   private state: LinkStatus['state'] = 'starting'
   private since: number
   private reason: string | undefined
+  /** When the next attempt begins or the present one began; undefined if none will. */
+  private retryAt: number | undefined
   private failures = 0
   private wearingFailures = 0
   /** What earlier attempts have forwarded and rejected. */
@@ -128,6 +130,7 @@ export class Link {
       state,
       since: warning?.since ?? since,
       reason: reason ?? warning?.text,
+      retryInMs: state === 'failed' ? this.retryInMs() : undefined,
       flow: flows?.find((flow) => flow !== 'running') ?? 'running',
       forwarded: this.forwarded + this.sum((each) => each.forwarded),
       rejected: this.rejected + this.sum((each) => each.rejected),
@@ -135,6 +138,10 @@ export class Link {
       unconfirmed: this.sum((each) => each.unconfirmed()),
       fields: { ...plan.identity, ...this.task?.describe() },
     }
+  }
+
+  private retryInMs(): number | undefined {
+    return this.retryAt === undefined ? undefined : Math.max(0, this.retryAt - this.host.wall())
   }
 
   private async run(predecessor: Promise<void> | undefined): Promise<void> {
@@ -150,7 +157,7 @@ export class Link {
         task.onFinished?.()
         return
       }
-      if (this.state === 'failed') await this.delay(attempt.isFinal ? 0 : task.reconnectDelayMs)
+      if (this.state === 'failed') await this.delay()
     }
   }
 
@@ -169,6 +176,7 @@ export class Link {
     if (attempt.ending === 'failed') {
       this.spareWornMessages(attempt)
       this.onFailure(attempt.reason)
+      this.planRetry(attempt.isFinal ? 0 : task.reconnectDelayMs)
     }
     await attempt.close()
     this.forwarded += this.sum((each) => each.forwarded)
@@ -196,12 +204,17 @@ export class Link {
     this.reason = reason
   }
 
-  private delay(baseMs: number): Promise<void> {
+  private planRetry(baseMs: number): void {
     const factor = Math.min(2 ** (this.failures - 1), backoffFactorMax)
     // Jitter keeps links that have failed together from connecting together.
     const ms = Math.max(baseMs, Math.min(baseMs * factor, backoffMsMax)) * (1 + Math.random() / 5)
+    this.retryAt = baseMs === 0 ? undefined : this.host.wall() + ms
+  }
+
+  private delay(): Promise<void> {
+    const ms = this.retryInMs()
     return new Promise((resolve) => {
-      const timer = baseMs === 0 ? undefined : setTimeout(resolve, ms)
+      const timer = ms === undefined ? undefined : setTimeout(resolve, ms)
       this.endDelay = () => {
         clearTimeout(timer)
         resolve()

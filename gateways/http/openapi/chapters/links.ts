@@ -2,7 +2,7 @@
 
 import type { Chapter } from '../operation.ts'
 import { does, listsAll, shows } from '../operation.ts'
-import { anything, fields, integer, named, oneOf, text, told } from '../schema.ts'
+import { anything, fields, integer, named, oneOf, orNull, text, told } from '../schema.ts'
 
 const common = {
   node: text,
@@ -11,6 +11,10 @@ const common = {
   blocked_status: told(
     oneOf('running', 'flow', 'blocked'),
     '`flow`: messages wait for the destination; `blocked`: that has an alarm or refuses them',
+  ),
+  next_attempt_in: told(
+    orNull(integer),
+    'only of a link that has failed: seconds until it tries again; 0: it is trying; null: it waits for a change or a restart',
   ),
   forwarded: told(integer, 'messages that the destination has taken'),
   rejected: told(

@@ -56,10 +56,19 @@ export const node: Chapter = {
       severity: text,
       text: told(text, 'a sentence for people'),
       object: fields({ type: text, user: text, vhost: text, name: text }, ['type', 'name']),
+      client: told(fields({ connection: text, user: text }), 'the client that causes it'),
       since: told(integer, 'milliseconds since 1970'),
       remedy: fields({ text, request: told(table, 'the request to this API that helps') }, [
         'text',
       ]),
+    }),
+    Limit: fields({
+      scope: oneOf('node', 'vhost', 'user'),
+      owner: told(text, 'the virtual host or the user; empty for the node'),
+      name: told(text, 'the name of the limit, or of the setting of the node'),
+      max: integer,
+      used: integer,
+      refused: told(integer, 'how often it has refused since its last pause of 10 minutes'),
     }),
     LoginAttempts: fields({
       remote_address: text,
@@ -72,8 +81,17 @@ export const node: Chapter = {
   },
   operations: {
     'GET /overview': shows('Shows the broker at a glance', named('Overview'), {
+      query: { vhost: told(text, 'counts only what is in this virtual host') },
       shared: ['columns', 'history'],
     }),
+    'GET /limits': lists(
+      'Lists the limits that can refuse clients, with their use',
+      named('Limit'),
+      {
+        query: { scope: oneOf('node', 'vhost', 'user'), owner: text },
+        rights: 'the tag monitoring for those of the node and of other users',
+      },
+    ),
     'GET /problems': lists('Tells what is wrong now, and what helps', named('Problem')),
     'GET /nodes': {
       summary: 'Lists the nodes',

@@ -124,6 +124,76 @@ test('consumers are not stuck whose work always takes as long, or that have all 
   expect(await node.look()).toEqual([])
 })
 
+/** `orders` with a consumer that has had its ten messages for so long, and `ready` more that wait. */
+function nodeWithFullConsumer(ready: number, idleMs = 0): WatchedNode {
+  const node = nodeWith()
+  const since = node.now - idleMs
+  node.count('orders', q, { consumers: 1, delivered: 10, unacknowledged: 10, ready })
+  node.troubles.set('orders', () => ({
+    fullConsumer: { user: 'app', connection: 'a -> b', unacked: 10, idleMs: node.now - since },
+  }))
+  node.client = { ...node.client, properties: [['connection_name', textField('billing')]] }
+  return node
+}
+
+test.each([
+  ['fast', { ready: 250 }, '1,000'],
+  ['slowly', { ready: 3 }, '12'],
+  ['while other consumers work', { ready: 50, delivered: 200 }, '200'],
+])(
+  'a consumer that holds its prefetch is named after 20 seconds if its queue grows %s',
+  async (_, counts, waiting) => {
+    const node = nodeWithFullConsumer(0)
+    node.count('orders', q, { ready: 1 })
+    await node.look()
+    node.count('orders', q, { ready: -1 })
+    await node.pass(15, () => node.count('orders', q, counts))
+    expect(await node.look()).toEqual([])
+    await node.pass(5, () => node.count('orders', q, counts))
+    expect(await node.look()).toMatchObject([
+      {
+        code: 'consumers_stuck',
+        text: `Client 'billing' of user 'app' holds 10 messages of queue 'orders' and has acknowledged none for 20 seconds, while ${waiting} messages wait.`,
+        since: node.now - 20_000,
+        remedy: { request: { method: 'DELETE', path: '/api/connections/a%20-%3E%20b' } },
+      },
+    ])
+  },
+)
+
+test('a consumer that got stuck before anybody asked is named in the first answer', async () => {
+  const node = nodeWithFullConsumer(3000, 60_000)
+  const first = node.codes()
+  node.now += 1000
+  node.count('orders', q, { ready: 50 })
+  expect(await first).toEqual(['consumers_stuck'])
+})
+
+test('a slow worker is none while its queue does not grow', async () => {
+  const node = nodeWithFullConsumer(500, 60_000)
+  expect(await node.look()).toEqual([])
+  await node.pass(200)
+  node.count('orders', q, { ready: 2 })
+  await node.pass(5)
+  expect(await node.look()).toEqual([])
+})
+
+test('a stuck client is named to who may see it, and closed by who may do that', async () => {
+  const node = nodeWithFullConsumer(10, 60_000)
+  await node.pass(15, () => node.count('orders', q, { ready: 100 }))
+  const [problem] = await node.look()
+  const shownTo = (name: string, tag: string): boolean[] => {
+    const shown = JSON.stringify(
+      problemFor({} as Topology, { name, tags: [tag] }, problem as never),
+    )
+    return [/billing|a -> b|app/.test(shown), shown.includes('DELETE')]
+  }
+  expect(shownTo('ann', 'administrator')).toEqual([true, true])
+  expect(shownTo('app', 'management')).toEqual([true, true])
+  expect(shownTo('ann', 'monitoring')).toEqual([true, false])
+  expect(shownTo('ann', 'management')).toEqual([false, false])
+})
+
 test('consumers that do not keep up are a problem, but a burst that they work off is none', async () => {
   const node = nodeWith()
   node.count('orders', q, { consumers: 1, ready: 1000 })
@@ -183,6 +253,7 @@ test('messages wait in a paused queue, and one request resumes it', async () => 
   expect(found[0]?.remedy.request).toEqual({
     method: 'PUT',
     path: '/api/queues/%2F/a%20b%2Fc/resume',
+    label: 'Resume the queue',
   })
 })
 
@@ -200,39 +271,18 @@ test('messages without a queue are a problem, unless their exchange is for whoev
   ])
 })
 
-/** `orders` with a queue in which what is rejected waits, before it comes back. */
-function nodeWithRetries(): WatchedNode {
-  const deadLettersTo = (name: string): FieldTable => [
-    ['x-dead-letter-exchange', textField('')],
-    ['x-dead-letter-routing-key', textField(name)],
-  ]
-  const node = nodeWith(deadLettersTo('retry'))
-  node.queue('retry', [['x-message-ttl', longField(5000)], ...deadLettersTo('orders')])
-  return node
-}
-
-test('messages that go round as dead letters again and again are a problem', async () => {
-  const node = nodeWithRetries()
-  node.count('orders', q, { published: 3, unacknowledged: 3, consumers: 1 })
-  await node.look()
-  await node.pass(120, () => {
-    node.count('orders', q, { published: 3, deadLettered: 3, delivered: 3 })
-    node.count('retry', q, { published: 3, deadLettered: 3 })
-  })
-  const [problem, ...others] = await node.look()
-  expect(others).toEqual([])
-  expect(problem?.code).toBe('dead_letter_circle')
-  expect(problem?.text).toContain("gets its own dead letters back by way of 'retry'")
-})
-
-test('messages that are tried again a few times are none', async () => {
-  const node = nodeWithRetries()
-  await node.look()
-  await node.pass(3600, () => {
-    // Of ten new messages, each is tried three times.
-    node.count('orders', q, { published: 40, deadLettered: 30, delivered: 40, acknowledged: 10 })
-    node.count('retry', q, { published: 30, deadLettered: 30 })
-  })
+test('a circle of dead letters is a problem until a quarter of an hour after its last round', async () => {
+  const node = nodeWith()
+  const circle = { rejections: 57, way: ['retry'], at: node.now - 60_000 }
+  node.troubles.set('orders', () => ({ circle }))
+  node.count('orders', q, { deadLettered: 57 })
+  expect(await node.look()).toMatchObject([
+    {
+      code: 'dead_letter_circle',
+      text: "Queue 'orders' gets its own dead letters back by way of 'retry': consumers have rejected one of them 57 times, last 60 seconds ago.",
+    },
+  ])
+  await node.pass(850, () => node.count('orders', q, { deadLettered: 100 }))
   expect(await node.look()).toEqual([])
 })
 

@@ -9,6 +9,7 @@ import type { Problem } from '../../../../gateways/http/problems/problem.ts'
 import { Problems } from '../../../../gateways/http/problems/problems.ts'
 import { Statistics } from '../../../../gateways/http/statistics/statistics.ts'
 import { createNodeWords } from '../../../../shared/bus/link.ts'
+import type { QueueTrouble } from '../../../../shared/bus/queue-trouble.ts'
 import type { FieldTable } from '../../../../shared/message/value.ts'
 import type { QueueColumn } from '../../../../shared/statistics/columns.ts'
 import { CounterTable } from '../../../../shared/statistics/counter-table.ts'
@@ -24,6 +25,10 @@ export class WatchedNode {
   readonly nodeWords: Int32Array = new Int32Array(createNodeWords())
   /** What gateways would tell of their connections. */
   held: readonly object[] | Promise<never> = []
+  /** What they would tell of any connection that is asked for by its name. */
+  client: object = { name: 'a -> b', user: 'app', properties: [] }
+  /** What shards would tell, by the name of a queue. */
+  readonly troubles: Map<string, () => QueueTrouble> = new Map()
   private readonly topology: Topology = new Topology(noBindingTables)
   private readonly counters: ReturnType<typeof createShardCounters>
   private readonly queues: CounterTable
@@ -146,7 +151,12 @@ export class WatchedNode {
     return {
       host,
       catalog: derived,
-      clients: { read: async () => this.held },
+      clients: {
+        read: async (_kind: string, { connection }: { connection?: string }) =>
+          connection === undefined ? this.held : [this.client],
+      },
+      command: async ({ queue }: { queue?: string }) =>
+        queue === undefined ? { items: [] } : (this.troubles.get(queue)?.() ?? {}),
       settings: host.settings,
       statistics: new Statistics(host),
       topology: this.topology,
