@@ -258,12 +258,14 @@ export interface Problem {
   /** A whole sentence. */
   readonly text: string
   readonly object: {
-    readonly type: 'node' | 'queue' | 'exchange' | 'connection' | 'link'
+    readonly type: 'node' | 'vhost' | 'user' | 'queue' | 'exchange' | 'connection' | 'link'
     /** Only of a link: `shovel`, `federation` or `mqtt-bridge`. */
     readonly kind?: string
     readonly vhost?: string
     readonly name: string
   }
+  /** The client that causes it. */
+  readonly client?: { readonly connection: string }
   /** Milliseconds since 1970. */
   readonly since: number
   readonly remedy: {
@@ -272,6 +274,7 @@ export interface Problem {
       readonly method: 'POST' | 'PUT' | 'DELETE'
       readonly path: string
       readonly body?: unknown
+      readonly label: string
     }
   }
 }

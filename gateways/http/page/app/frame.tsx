@@ -3,6 +3,7 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { Fragment } from 'preact'
 import { request, session } from '../api/client.ts'
+import { useCurrentTags } from '../api/current-tags.ts'
 import { paused, setPaused, useLive } from '../api/live.ts'
 import { logOutEverywhere } from '../api/single-sign-on.ts'
 import type { Overview } from '../api/types.ts'
@@ -73,6 +74,8 @@ function VhostChoice(): VNode | null {
   const vhosts = useVhosts()
   // There is nothing to choose.
   if (vhosts.length < 2 && chosenVhost.value === '') return null
+  // One that was deleted meanwhile stays in the list, or it could not be left.
+  const names = new Set([...vhosts, chosenVhost.value].filter((name) => name !== ''))
   return (
     <select
       class="vhost"
@@ -80,7 +83,7 @@ function VhostChoice(): VNode | null {
       onChange={(event) => chooseVhost(event.currentTarget.value)}
     >
       <option value="">All virtual hosts</option>
-      {vhosts.map((name) => (
+      {[...names].map((name) => (
         <option key={name} value={name} selected={name === chosenVhost.value}>
           {visible(name)}
         </option>
@@ -90,6 +93,7 @@ function VhostChoice(): VNode | null {
 }
 
 function UserMenu(): VNode {
+  useCurrentTags()
   const { name = '', tags = [] } = session.value?.user ?? {}
   const leave = (): void => {
     void request('DELETE', 'login').catch(() => {})

@@ -1,7 +1,7 @@
 // The virtual host that lists are about. Objects name theirs in their addresses.
 
-import { signal } from '@preact/signals'
-import { pathOf } from '../api/client.ts'
+import { effect, signal } from '@preact/signals'
+import { pathOf, session } from '../api/client.ts'
 import { useLive } from '../api/live.ts'
 import { useOwnPermissions } from '../api/own-permissions.ts'
 import type { Vhost } from '../api/types.ts'
@@ -15,6 +15,11 @@ export function chooseVhost(name: string): void {
   sessionStorage.setItem(key, name)
   chosenVhost.value = name
 }
+
+// The next user may not see that virtual host.
+effect(() => {
+  if (session.value === undefined) chooseVhost('')
+})
 
 /** The path of a list, in the chosen virtual host: `queues/%2F`. */
 export function listPath(noun: string): string {

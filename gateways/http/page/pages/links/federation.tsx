@@ -3,8 +3,8 @@
 import type { VNode } from 'preact'
 import { pathOf } from '../../api/client.ts'
 import { link } from '../../app/router.ts'
-import { TextField } from '../../parts/form.tsx'
-import { LinkDefinitions, MoreOptions, NumberField, valueColumn } from './definitions.tsx'
+import { LinkDefinitions, valueColumn } from './definitions.tsx'
+import { KeyField, MoreOptions, NumberField, UrisField } from './link-fields.tsx'
 import { LinksHeader, textColumn } from './link-table.tsx'
 import type { LinkStatus } from './statuses.tsx'
 import { LinkStatuses } from './statuses.tsx'
@@ -42,14 +42,14 @@ export function FederationPage(): VNode {
           valueColumn('Max hops', (value) => value['max-hops'] ?? 1),
         ]}
       >
-        <TextField label="URI" name="uri" hint="amqp://user:password@host/vhost" isRequired />
+        <UrisField label="URI" name="uri" hint="amqp://user:password@host/vhost" isRequired />
         <MoreOptions prefetch="prefetch-count">
-          <TextField
+          <KeyField
             label="Exchange"
             name="exchange"
             hint="Its name at the upstream, if that differs."
           />
-          <TextField label="Queue" name="queue" hint="Its name at the upstream, if that differs." />
+          <KeyField label="Queue" name="queue" hint="Its name at the upstream, if that differs." />
           <NumberField
             label="Max hops"
             name="max-hops"

@@ -2,8 +2,8 @@
 
 import type { VNode } from 'preact'
 import { pathOf } from '../../api/client.ts'
-import { SelectField, TextArea, TextField } from '../../parts/form.tsx'
 import { LinkDefinitions, valueColumn } from './definitions.tsx'
+import { ChoiceField, LinesField, UrisField } from './link-fields.tsx'
 import { LinksHeader, textColumn } from './link-table.tsx'
 import type { LinkStatus } from './statuses.tsx'
 import { LinkStatuses } from './statuses.tsx'
@@ -11,7 +11,7 @@ import { LinkStatuses } from './statuses.tsx'
 type Bridge = LinkStatus & { readonly name: string; readonly uri: string }
 
 const versions = [
-  ['', 'MQTT 5'],
+  ['mqttv50', 'MQTT 5'],
   ['mqttv311', 'MQTT 3.1.1'],
   ['mqttv31', 'MQTT 3.1'],
 ] as const
@@ -33,27 +33,23 @@ export function MqttBridgesPage(): VNode {
         verb="Add a bridge"
         empty="Add a bridge to share topics with another MQTT broker."
         lost="The bridge stops. Messages that wait for it are deleted."
-        complete={(fields) => ({
-          ...fields,
-          topics: String(fields['topics'] ?? '').match(/\S.*/g),
-        })}
         columns={[
           valueColumn('Remote broker', (value) => value['uri']),
           valueColumn('Topics', (value) => value['topics']),
         ]}
       >
-        <TextField
+        <UrisField
           label="URI"
           name="uri"
           hint="mqtt://user:password@host, or mqtts:// for TLS."
           isRequired
         />
-        <TextArea
+        <LinesField
           label="Topics"
           name="topics"
           hint='One per line: pattern, in | out | both, QoS, local prefix, remote prefix. For example: sensors/# out 1 "" site1/'
         />
-        <SelectField label="Protocol" name="protocol-version" options={versions} />
+        <ChoiceField label="Protocol" name="protocol-version" options={versions} />
       </LinkDefinitions>
     </>
   )

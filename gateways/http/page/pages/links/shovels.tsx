@@ -1,11 +1,21 @@
 // Shovels: how they do, and how they are defined.
 
 import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
+import { Fragment } from 'preact'
+import { useContext, useState } from 'preact/hooks'
 import { pathOf } from '../../api/client.ts'
 import type { Arguments } from '../../api/types.ts'
-import { CheckField, SelectField, TextField } from '../../parts/form.tsx'
-import { LinkDefinitions, MoreOptions, NumberField, valueColumn } from './definitions.tsx'
+import { SelectField } from '../../parts/form.tsx'
+import { LinkDefinitions, valueColumn } from './definitions.tsx'
+import {
+  ChoiceField,
+  Edited,
+  FlagField,
+  KeyField,
+  MoreOptions,
+  NumberField,
+  UrisField,
+} from './link-fields.tsx'
 import { LinksHeader, textColumn } from './link-table.tsx'
 import type { LinkStatus } from './statuses.tsx'
 import { LinkStatuses } from './statuses.tsx'
@@ -13,7 +23,7 @@ import { LinkStatuses } from './statuses.tsx'
 type Shovel = LinkStatus & Arguments & { readonly name: string }
 
 const endings = [
-  ['', 'Never'],
+  ['never', 'Never'],
   ['queue-length', 'After the messages that are in the queue now'],
 ] as const
 
@@ -48,8 +58,8 @@ export function ShovelsPage(): VNode {
         <EndFields side="dest" title="Destination" />
         <MoreOptions prefetch="src-prefetch-count">
           <NumberField label="Rate limit" name="max-rate" hint="Messages per second." />
-          <SelectField label="Delete the shovel" name="src-delete-after" options={endings} />
-          <CheckField label="Add forwarding headers" name="dest-add-forward-headers" />
+          <ChoiceField label="Delete the shovel" name="src-delete-after" options={endings} />
+          <FlagField label="Add forwarding headers" name="dest-add-forward-headers" />
         </MoreOptions>
       </LinkDefinitions>
     </>
@@ -62,10 +72,9 @@ function linesOfEnd(fields: Arguments, prefix: string): unknown[] {
   return [...names.map((kind) => `${kind} ${fields[prefix + kind]}`), fields[`${prefix}uri`]].flat()
 }
 
-function completeShovel(fields: Arguments, vhost: string): Arguments {
+function completeShovel(value: Arguments, vhost: string): Arguments {
   const here = `amqp:///${pathOf(vhost)}`
-  const headers = 'dest-add-forward-headers'
-  return { 'src-uri': here, 'dest-uri': here, ...fields, [headers]: headers in fields }
+  return { 'src-uri': here, 'dest-uri': here, ...value }
 }
 
 const kinds = [
@@ -74,6 +83,12 @@ const kinds = [
   ['address', 'AMQP 1.0 address'],
 ] as const
 
+/** Which fields show an end. */
+function kindOf(value: Arguments, side: string): string {
+  if (/^https?:/.test(String(value[`${side}-uri`]))) return 'webhook'
+  return kinds.find(([kind]) => value[`${side}-${kind}`] !== undefined)?.[0] ?? 'queue'
+}
+
 function EndFields({
   side,
   title,
@@ -81,21 +96,22 @@ function EndFields({
   readonly side: 'src' | 'dest'
   readonly title: string
 }): VNode {
-  const [kind, setKind] = useState('queue')
+  const edited = useContext(Edited)
+  const [kind, setKind] = useState(kindOf(edited ?? {}, side))
   const options = side === 'dest' ? [...kinds, ['webhook', 'Webhook'] as const] : kinds
   const isAmqp10 = kind === 'address'
   return (
     <>
       <SelectField label={title} name="" value={kind} options={options} onChoice={setKind} />
       {kind === 'webhook' ? (
-        <>
-          <TextField
+        <Fragment key={kind}>
+          <UrisField
             label="URL"
             name="dest-uri"
             hint="Each message is sent there by POST."
             isRequired
           />
-          <TextField
+          <KeyField
             label="Secret"
             name="dest-secret"
             type="password"
@@ -107,15 +123,21 @@ function EndFields({
             name="dest-max-attempts"
             hint="After so many, a message is dead-lettered. If empty, it is retried until it succeeds."
           />
-        </>
+        </Fragment>
       ) : (
         <>
-          <TextField label={`${title} ${kind}`} name={`${side}-${kind}`} isRequired />
+          <KeyField
+            key={kind}
+            label={`${title} ${kind}`}
+            name={`${side}-${kind}`}
+            // A stored destination may name none, or the default exchange.
+            isRequired={edited === undefined || Boolean(edited[`${side}-${kindOf(edited, side)}`])}
+          />
           {kind === 'exchange' && (
-            <TextField label={`${title} routing key`} name={`${side}-exchange-key`} />
+            <KeyField label={`${title} routing key`} name={`${side}-exchange-key`} />
           )}
           {isAmqp10 && <input type="hidden" name={`${side}-protocol`} value="amqp10" />}
-          <TextField
+          <UrisField
             label={`${title} URI`}
             name={`${side}-uri`}
             isRequired={isAmqp10}

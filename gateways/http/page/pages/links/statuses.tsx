@@ -9,7 +9,7 @@ import type { Column } from '../../parts/columns.ts'
 import { useAct } from '../../parts/form.tsx'
 import { Name } from '../../parts/name.tsx'
 import { ErrorNotice, say } from '../../parts/notice.tsx'
-import { count } from '../../parts/numbers.ts'
+import { count, duration } from '../../parts/numbers.ts'
 import { LinkTable, textColumn } from './link-table.tsx'
 
 /** The API has other names for federation than for the rest: `status` and `error`. */
@@ -19,6 +19,8 @@ export interface LinkStatus {
   readonly status?: string
   readonly reason?: string
   readonly error?: string
+  /** Seconds; null: it does not try again. Only of a link that has failed. */
+  readonly next_attempt_in?: number | null
   readonly blocked_status?: string
   readonly timestamp: string
   readonly forwarded: number
@@ -99,8 +101,16 @@ function State({ link }: { readonly link: LinkStatus }): VNode {
           <Name text={reason} />
         </p>
       )}
+      {link.next_attempt_in !== undefined && (
+        <p class="link-reason quiet">{retryText(link.next_attempt_in)}</p>
+      )}
     </>
   )
+}
+
+function retryText(seconds: number | null): string {
+  if (seconds === null) return 'It does not try again until it is changed or restarted.'
+  return seconds === 0 ? 'It tries again now.' : `It tries again in ${duration(seconds * 1000)}.`
 }
 
 function RestartButton({ name, path }: { readonly name: string; readonly path: string }): VNode {

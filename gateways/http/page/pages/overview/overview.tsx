@@ -1,11 +1,13 @@
-// The node as a whole: how it does now.
+// How the node does now, with the numbers of the chosen virtual host or of all.
 
 import type { VNode } from 'preact'
 import { useLive } from '../../api/live.ts'
 import type { Overview } from '../../api/types.ts'
 import { link } from '../../app/router.ts'
+import { chosenVhost } from '../../app/vhosts.ts'
 import { historyQuery } from '../../parts/history.ts'
 import { MessageCharts } from '../../parts/message-charts.tsx'
+import { Name } from '../../parts/name.tsx'
 import { ErrorNotice } from '../../parts/notice.tsx'
 import { count, rate } from '../../parts/numbers.ts'
 import { chosenRange } from '../../parts/range-choice.tsx'
@@ -17,13 +19,14 @@ import { Problems } from './problems.tsx'
 
 export function OverviewPage(): VNode | null {
   const range = chosenRange()
-  const path = `overview?${historyQuery(range)}`
+  const vhost = chosenVhost.value
+  const path = `overview?${historyQuery(range)}${vhost && `&vhost=${encodeURIComponent(vhost)}`}`
   const { data, error } = useLive<Overview>(path, range.step > 1 ? 5 : 1)
   if (data === undefined) return <ErrorNotice error={error} />
   const { message_stats: stats = {}, object_totals: objects, queue_totals: totals } = data
   return (
     <>
-      <PageHeader title="Overview" />
+      <PageHeader title="Overview" beside={vhost !== '' && <Name text={`in ${vhost}`} />} />
       <ErrorNotice error={error} />
       <Problems />
       <div class="figures">

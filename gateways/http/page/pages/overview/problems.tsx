@@ -7,6 +7,7 @@ import type { Problem } from '../../api/types.ts'
 import { link } from '../../app/router.ts'
 import type { Tone } from '../../parts/badge.tsx'
 import { Badge } from '../../parts/badge.tsx'
+import { ConfirmButton } from '../../parts/dialog.tsx'
 import { useAct } from '../../parts/form.tsx'
 import { visible } from '../../parts/name.tsx'
 import { ErrorNotice, say } from '../../parts/notice.tsx'
@@ -35,7 +36,7 @@ export function Problems(): VNode | null {
       <ErrorNotice error={error} />
       <ul class="problems">
         {data.map((problem, index) => (
-          <li key={`${problem.code} ${problem.object.vhost} ${problem.object.name || index}`}>
+          <li key={keyOf(problem, index)}>
             <ProblemRow problem={problem} />
           </li>
         ))}
@@ -44,10 +45,15 @@ export function Problems(): VNode | null {
   )
 }
 
+/** The dialog of a row stays while other rows come and go, but ends when it would do something else. */
+function keyOf({ code, object, remedy }: Problem, index: number): string {
+  return `${code} ${object.vhost} ${object.name} ${remedy.request?.path ?? index}`
+}
+
 function ProblemRow({ problem }: { readonly problem: Problem }): VNode {
-  const { object, remedy, severity, since, text } = problem
+  const { client, remedy, severity, since, text } = problem
   const [tone, word] = severities[severity] ?? ['plain', severity]
-  const address = addressOf(object)
+  const address = addressOf(problem)
   return (
     <>
       <Badge tone={tone}>{word}</Badge>
@@ -59,6 +65,11 @@ function ProblemRow({ problem }: { readonly problem: Problem }): VNode {
       </div>
       <div class="acts">
         {remedy.request !== undefined && <RemedyButton problem={problem} />}
+        {client !== undefined && (
+          <a class="button small" href={link('connections', client.connection)}>
+            Look at the client
+          </a>
+        )}
         {address !== undefined && (
           <a class="button small" href={address}>
             Look at it
@@ -70,7 +81,8 @@ function ProblemRow({ problem }: { readonly problem: Problem }): VNode {
 }
 
 /** Undefined for the node, which this page is about. */
-function addressOf({ kind, name, type, vhost }: Problem['object']): string | undefined {
+function addressOf({ code, object: { kind, name, type, vhost } }: Problem): string | undefined {
+  if (code === 'limit_refusing') return link('limits')
   if (type === 'node') return undefined
   if (type === 'link')
     return seesLinks() ? link(kind === 'federation' ? kind : `${kind}s`) : undefined
@@ -80,11 +92,20 @@ function addressOf({ kind, name, type, vhost }: Problem['object']): string | und
 /** Does what helps, where that is one request. */
 function RemedyButton({ problem }: { readonly problem: Problem }): VNode | null {
   const { error, isBusy, run } = useAct()
-  const { request, text } = problem.remedy
+  const { request } = problem.remedy
   if (request === undefined) return null
+  const { body, label, method, path } = request
   const help = async (): Promise<void> => {
-    await change(request.method, request.path.replace(/^\/api\//, ''), request.body)
-    say(`Done: ${text}`)
+    await change(method, path.replace(/^\/api\//, ''), body)
+    say(`Done: ${label}.`)
+  }
+  if (method === 'DELETE') {
+    return (
+      <ConfirmButton verb={label} question={`${label}?`} act={help}>
+        <p>{visible(problem.text)}</p>
+        <p>{visible(problem.remedy.text)}</p>
+      </ConfirmButton>
+    )
   }
   return (
     <>
@@ -95,7 +116,7 @@ function RemedyButton({ problem }: { readonly problem: Problem }): VNode | null 
         disabled={isBusy}
         onClick={() => void run(help)}
       >
-        {visible(text).replace(/\.$/, '')}
+        {label}
       </button>
     </>
   )

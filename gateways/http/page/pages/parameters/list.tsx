@@ -100,36 +100,45 @@ function ParameterList({ columns, isGlobal = false, path, title, verb }: ListPro
   )
 }
 
-/** Lists have no secrets, so the parameter is read by its name, and only once since that is audited. */
-function ChangeForm({ onDone, path }: { readonly path: string; onDone(): void }): VNode {
+type FormOf = (props: { readonly parameter: Parameter; onDone(): void }) => VNode
+
+/** The parameter is read once, and without its secrets whatever lists show. */
+function ChangeForm({
+  form,
+  onDone,
+  path,
+}: {
+  readonly form: FormOf
+  readonly path: string
+  onDone(): void
+}): VNode {
   const [parameter, setParameter] = useState<Parameter>()
   const [error, setError] = useState<RequestError>()
   useEffect(() => {
-    request<Parameter>('GET', path).then(setParameter, setError)
+    request<Parameter>('GET', `${path}?secrets=masked`).then(setParameter, setError)
   }, [path])
-  return parameter === undefined ? (
-    <ErrorNotice error={error} />
-  ) : (
-    <ParameterForm parameter={parameter} onDone={onDone} />
-  )
+  return parameter === undefined ? <ErrorNotice error={error} /> : form({ parameter, onDone })
 }
 
 /** These have pages of their own. */
 const elsewhere = ['operator_policy', 'vhost-limits']
 
 export function ParameterActs({
+  form = (props) => <ParameterForm {...props} />,
   lost = 'Its value will be lost.',
   parameter,
 }: {
   readonly parameter: Parameter
   readonly lost?: string
+  /** The form that changes it, if that is not the one with JSON. */
+  readonly form?: FormOf
 }): VNode | null {
   const { component, name } = parameter
   if (component !== undefined && elsewhere.includes(component)) return null
   return (
     <span class="badges">
       <DialogButton label="Change" title={`Change ${name}`}>
-        {(close) => <ChangeForm path={parameterPath(parameter)} onDone={close} />}
+        {(close) => <ChangeForm form={form} path={parameterPath(parameter)} onDone={close} />}
       </DialogButton>
       <ConfirmButton
         verb="Delete"

@@ -16,7 +16,7 @@ export function parameterPath({ component, name, vhost }: Omit<Parameter, 'value
     : `parameters/${pathOf(component, vhost, name)}`
 }
 
-/** A value as JSON, without what others should not read on the screen. The form that changes it has all. */
+/** A value as JSON, without what others should not read on the screen. */
 export function shownValue(value: unknown): string {
   return JSON.stringify(value, (key, each) => {
     if (key.endsWith('secret') || key === 'dest-headers') return '…'
