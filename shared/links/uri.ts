@@ -132,6 +132,25 @@ export function maskedUri(uri: string): string {
   return uri.replace(userAndPassword, `$1:${hidden}@`).replace(passwordParameter, `$1${hidden}$2`)
 }
 
+/** The opposite of `maskedUri`: `uri`, whose other parts may have been changed, with the secrets of `stored`. */
+export function unmaskedUri(uri: string, stored: string): string {
+  if (!uri.includes(hidden)) return uri
+  if (uri === maskedUri(stored)) return stored
+  if (isUrl(uri) && isUrl(stored)) {
+    const { href, origin } = new URL(uri)
+    const { hash, password, pathname, search, username } = new URL(stored)
+    if (href !== `${origin}/${hidden}`) return uri
+    return Object.assign(new URL(origin), { hash, password, pathname, search, username }).href
+  }
+  const password = uriPattern.exec(stored)?.[3] ?? hidden
+  const [parameter] = stored.matchAll(passwordParameter)
+  return uri
+    .replace(`:${hidden}@`, () => `:${password}@`)
+    .replace(passwordParameter, (whole, name: string, end: string) =>
+      whole === name + hidden + end && parameter ? parameter[0].replace(/&$/, '') + end : whole,
+    )
+}
+
 function isUrl(uri: string): boolean {
   return /^https?:\/\//.test(uri) && URL.canParse(uri)
 }
