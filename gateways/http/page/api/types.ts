@@ -109,6 +109,7 @@ export interface Consumer {
   readonly channel_details: {
     readonly name: string
     readonly connection_name: string
+    readonly user_provided_name?: string
     readonly number: number
     readonly user: string
   }
@@ -151,6 +152,9 @@ export interface Connection {
   readonly timeout: number
   readonly client_properties: Arguments
   readonly container_id?: string
+  /** These two are told of MQTT only. */
+  readonly mqtt_session?: string
+  readonly is_told_close_reason?: boolean
   readonly recv_oct: number
   readonly recv_oct_details: Details
   readonly send_oct: number
@@ -164,7 +168,7 @@ export interface Channel {
   readonly user: string
   readonly vhost: string
   readonly state: 'running' | 'flow'
-  readonly connection_details: { readonly name: string }
+  readonly connection_details: { readonly name: string; readonly user_provided_name?: string }
   /** That of each consumer; 0: no limit. */
   readonly prefetch_count: number
   /** That of all consumers together; 0: no limit. */
