@@ -51,4 +51,6 @@ export async function freeSharedMemory(): Promise<void> {
   await delay(afterTakeoverMs, undefined, { ref: false })
   collectAllObjects()
   await delay(sweepMs, undefined, { ref: false })
+  // glibc keeps what the threads of that broker have freed.
+  trimForMemoryAlarm()
 }
