@@ -119,7 +119,10 @@ function describeQueues(node: EmbeddedNode): string {
 
 function readyMessages({ state }: EmbeddedNode, queue: MessageQueue): Message[] {
   const words = new Int32Array(entryWords + extentsMax * extentWords)
-  return browse(queue.messages.ready, 0, all)
+  return queue.messages.levels
+    .lists()
+    .reverse()
+    .flatMap((list) => browse(list, 0, all))
     .sort((one, other) => levelOf(other.position) - levelOf(one.position))
     .map(({ row }) => {
       state.messages.writeEntry(row, words, 0)

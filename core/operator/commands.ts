@@ -35,13 +35,12 @@ import {
   cancelRedrive,
   deleteMessages,
   moveMessages,
-  peekQueue,
-  queueStatus,
   redriveQueue,
   redriveStatus,
-} from './queue-commands.ts'
+} from './job-commands.ts'
+import { purgeMarked } from './marked-purge.ts'
+import { peekQueue, queueStatus } from './queue-commands.ts'
 import { tailQueue } from './queue-tail.ts'
-import { troubleOf } from './queue-trouble.ts'
 import type { Redrives } from './redrive.ts'
 import { deleteTrace, joinTraces, listTraces, readTrace, startTrace } from './trace-commands.ts'
 
@@ -100,8 +99,11 @@ interface ShardCommand<K extends CommandName> {
 }
 
 const shardCommands: { readonly [K in CommandName]?: ShardCommand<K> } = {
-  queueStatus: onQueue(({ state }, queue, record, _command, done) =>
-    done({ ...queueStatus(queue, record), ...troubleOf(queue, state.clock.now) }),
+  queueStatus: onQueue(({ state }, queue, record, command, done) =>
+    done(queueStatus(state, queue, record, command)),
+  ),
+  purgeMarked: onQueue(({ state }, queue, _record, command, done) =>
+    purgeMarked(state, queue, command, done),
   ),
   peekQueue: onQueue(({ state }, queue, _record, command, done) =>
     peekQueue(state, queue, command, done),
@@ -109,14 +111,14 @@ const shardCommands: { readonly [K in CommandName]?: ShardCommand<K> } = {
   tailQueue: onQueue(({ state }, queue, _record, command, done) =>
     done(tailQueue(state, queue, command)),
   ),
-  redriveQueue: onQueue(({ redrives }, queue, record, command, done) =>
-    done(redriveQueue(redrives, queue, record, command)),
+  redriveQueue: onQueue((context, queue, record, command, done) =>
+    done(redriveQueue(context, queue, record, command)),
   ),
-  moveMessages: onQueue(({ redrives }, queue, record, command, done) =>
-    done(moveMessages(redrives, queue, record, command)),
+  moveMessages: onQueue((context, queue, record, command, done) =>
+    done(moveMessages(context, queue, record, command)),
   ),
-  deleteMessages: onQueue(({ redrives }, queue, record, command, done) =>
-    done(deleteMessages(redrives, queue, record, command)),
+  deleteMessages: onQueue((context, queue, record, command, done) =>
+    done(deleteMessages(context, queue, record, command)),
   ),
   redriveStatus: onQueue(({ redrives }, _queue, record, _command, done) =>
     done(redriveStatus(redrives, record)),

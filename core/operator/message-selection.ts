@@ -1,53 +1,60 @@
-// Selects the messages of a queue that a job works on: all, or those at given positions.
+// Selects the messages of a queue that an operator looks at or that a job works on: all of a mark, or those of
+// them at given positions.
 
+import type { QueueLog } from '../log/log.ts'
 import type { WaitingMessage } from '../queue/browse.ts'
 import { browse } from '../queue/browse.ts'
-import type { StoredQueue } from '../queue/disk-scan.ts'
 import type { MessageQueue } from '../queue/message-queue.ts'
+import type { Span } from '../state/queue-marks.ts'
 
-export interface MessageSelection extends StoredQueue {
-  /** The first `count` messages that are in memory, from position `from` on, in order. */
-  browse(from: number, count: number): WaitingMessage[]
+export interface StoredMessage {
+  readonly position: number
+  readonly log: QueueLog
 }
 
-export function allMessages(queue: MessageQueue): MessageSelection {
+/** Each method looks in one span, so in one priority level. */
+export interface MessageSelection {
+  /** The first `count` messages that are in memory, in order. */
+  browse(span: Span, count: number): WaitingMessage[]
+  /** The first message that is on disk only. */
+  firstStored(span: Span): StoredMessage | undefined
+}
+
+export function allMessages({ messages }: MessageQueue): MessageSelection {
   return {
-    get deleted() {
-      return queue.deleted
+    browse: ({ from, to }, count) => {
+      const list = messages.levels.at(from)?.list
+      const found = list === undefined ? [] : browse(list, from, count)
+      return found.filter(({ position }) => position < to)
     },
-    get annotations() {
-      return queue.messages.annotations
+    firstStored: ({ from, to }) => {
+      const stored = messages.nextStored(from)
+      return stored !== undefined && stored.position < to ? stored : undefined
     },
-    browse: (from, count) => browse(queue.messages.ready, from, count),
-    nextStored: (from) => queue.messages.nextStored(from),
   }
 }
 
 /** The messages at `positions` that still wait in the queue. */
 export function messagesAt(queue: MessageQueue, positions: readonly number[]): MessageSelection {
+  const all = allMessages(queue)
   const sorted = [...new Set(positions)].sort((one, other) => one - other)
   return {
-    get deleted() {
-      return queue.deleted
-    },
-    get annotations() {
-      return queue.messages.annotations
-    },
-    browse: (from, count) => {
+    browse: ({ from, to }, count) => {
       const found: WaitingMessage[] = []
       for (let i = firstFrom(sorted, from); i < sorted.length && found.length < count; i++) {
         const position = sorted[i] as number
-        const [message] = browse(queue.messages.ready, position, 1)
+        const [message] = position < to ? all.browse({ from: position, to }, 1) : []
         if (message === undefined) break
         if (message.position === position) found.push(message)
         else i = firstFrom(sorted, message.position) - 1
       }
       return found
     },
-    nextStored: (from) => {
+    firstStored: ({ from, to }) => {
       for (let i = firstFrom(sorted, from); i < sorted.length; i++) {
-        const stored = queue.messages.nextStored(sorted[i] as number)
+        const stored = all.firstStored({ from: sorted[i] as number, to })
         if (stored === undefined || stored.position === sorted[i]) return stored
+        i = firstFrom(sorted, stored.position) - 1
       }
       return undefined
     },

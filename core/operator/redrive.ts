@@ -1,8 +1,7 @@
 // Redrive: moves the messages of a dead-letter queue back to where they died last, or those of any
 // queue to another one. A job takes messages from the front of the queue, at a limited rate. It
 // skips those that cannot go to their target. A message stays in the queue until its target has it
-// (see dispatch/dead-letters.ts). Messages that are on disk only are read in pieces, and those that
-// are skipped stay on disk. A job can also delete messages instead of moving them.
+// (see dispatch/dead-letters.ts). A job can also delete messages instead of moving them.
 
 import type { RedriveProgress, SkippedMessages } from '../../shared/bus/commands.ts'
 import { fitsShortstr } from '../../shared/bytes/utf8.ts'
@@ -11,16 +10,16 @@ import { fieldOf, textOf } from '../../shared/message/value.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import type { DeadLetters } from '../dispatch/dead-letters.ts'
 import type { Failure } from '../dispatch/open-death.ts'
-import type { QueueLog } from '../log/log.ts'
 import type { DeathTarget } from '../message/death-entry.ts'
-import { DiskScan } from '../queue/disk-scan.ts'
 import type { MessageQueue } from '../queue/message-queue.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { TimerOwner } from '../time/timer-wheel.ts'
-import type { MessageSelection } from './message-selection.ts'
-import { allMessages, messagesAt } from './message-selection.ts'
+import { MessageSearch, searchedPerStep } from './message-search.ts'
+import type { WalkOptions } from './message-walk.ts'
+import { MessageWalk } from './message-walk.ts'
+import { PageBudget } from './page-budget.ts'
 
-export interface RedriveOptions {
+export interface RedriveOptions extends Pick<WalkOptions, 'spans' | 'positions' | 'from'> {
   /**
    * `queue`: to the queue in which the message died. `exchange`: to the exchange through which it
    * came there, with the same routing key. An object names one queue for all messages. `nowhere`:
@@ -29,16 +28,14 @@ export interface RedriveOptions {
   readonly to: 'queue' | 'exchange' | 'nowhere' | { readonly queue: string }
   /** Messages for other exchanges are skipped; undefined for no limit. */
   readonly exchangeIds?: ReadonlySet<number> | undefined
-  /** Positions of the messages to look at; undefined for all messages. */
-  readonly positions?: readonly number[] | undefined
+  /** Only the messages that have this text; undefined for all. */
+  readonly search: string | undefined
   /** Messages per second; undefined for no limit. */
   readonly rate: number | undefined
-  /** How many messages to look at. It is never more than there are now, since permissions are checked only once. */
-  readonly count: number | undefined
+  /** How many messages to move or skip. */
+  readonly count: number
   /** Whether the messages keep their headers about earlier deaths, such as `x-death`. */
   readonly keepDeaths: boolean
-  /** The position to begin at, such as `next` of a redrive that was stopped. */
-  readonly from: number
 }
 
 /** A job moves messages at this interval. */
@@ -93,9 +90,8 @@ export class Redrive implements TimerOwner {
   private readonly queue: MessageQueue
   private readonly record: QueueRecord
   private readonly options: RedriveOptions
-  private readonly selection: MessageSelection
-  /** All messages below this position were looked at. */
-  private cursor: number
+  private readonly walk: MessageWalk
+  private readonly search: MessageSearch | undefined
   private left: number
   private moved: number
   private readonly skipped: Map<SkipReason, number> = new Map()
@@ -104,17 +100,7 @@ export class Redrive implements TimerOwner {
   private allowance: number
   private lastTick: number
   private timer: number
-  /** The scan of messages that are on disk only; undefined if none is under way. */
-  private scan: DiskScan | undefined
-  private reading: boolean
-  private exhausted: boolean
-  /**
-   * Rows and positions of the messages that the scan has read. Those from index `readAt` on were
-   * not looked at yet.
-   */
-  private rows: number[]
-  private positions: number[]
-  private readAt: number
+  private isStopped = false
 
   constructor(
     state: ShardState,
@@ -128,25 +114,20 @@ export class Redrive implements TimerOwner {
     this.queue = queue
     this.record = record
     this.options = options
-    const { positions } = options
-    this.selection = positions === undefined ? allMessages(queue) : messagesAt(queue, positions)
-    this.cursor = options.from
-    this.left = Math.min(options.count ?? Number.POSITIVE_INFINITY, queue.readyCount())
+    const { count, search } = options
+    const readAhead = search === undefined ? Math.min(count, storedPerScan) : storedPerScan
+    this.walk = new MessageWalk(state, queue, { ...options, readAhead })
+    this.search = search === undefined ? undefined : new MessageSearch(state, search)
+    this.left = count
     this.moved = 0
     this.underWay = 0
     this.allowance = 0
     this.lastTick = state.clock.now
-    this.scan = undefined
-    this.reading = false
-    this.exhausted = false
-    this.rows = []
-    this.positions = []
-    this.readAt = 0
     this.timer = state.timers.add(state.clock.now, this, 0)
   }
 
   progress(): RedriveProgress {
-    const { moved, left, cursor: next } = this
+    const { moved, left, isStopped: stopped, options, walk } = this
     const running = this.timer >= 0 || this.underWay > 0
     const reasons = [...this.skipped].map(([code, count]) => ({
       code,
@@ -154,27 +135,39 @@ export class Redrive implements TimerOwner {
       text: skipTexts[code],
     }))
     const skipped = reasons.reduce((sum, { count }) => sum + count, 0)
-    return { running, moved, skipped, left, next, ...(skipped > 0 && { skippedBecause: reasons }) }
+    return {
+      action: actionOf(options),
+      running,
+      stopped,
+      moved,
+      skipped,
+      left,
+      next: walk.place,
+      ...(skipped > 0 && { skippedBecause: reasons }),
+    }
   }
 
   /** Stops the job. Messages that are on their way still arrive. */
   cancel(): void {
-    if (this.timer >= 0) this.state.timers.cancel(this.timer)
+    if (this.timer < 0) return
+    this.state.timers.cancel(this.timer)
     this.timer = -1
-    this.stopReading()
+    this.isStopped = true
+    this.walk.stopReading()
   }
 
   /** Implements TimerOwner. */
   onTimer(): number {
     const { clock, timers } = this.state
     this.timer = -1
+    const { left } = this
     const done = this.isOver() ? 0 : this.step()
-    if (done > 0 && this.options.to === 'nowhere') {
+    if (this.left < left && this.options.to === 'nowhere') {
       // The job counts as running as long as a crash could bring the messages back.
       this.underWay++
       this.state.commitWaits.addForRemoval(() => this.underWay--)
     }
-    if (this.isOver() || this.isAtEnd()) this.stopReading()
+    if (this.isOver() || this.walk.isAtEnd()) this.walk.stopReading()
     else this.timer = timers.add(clock.now + tickMs, this, 0)
     return 1 + done
   }
@@ -183,13 +176,7 @@ export class Redrive implements TimerOwner {
     return this.left <= 0 || this.queue.deleted
   }
 
-  /** Whether no further message waits in the queue, in memory or on disk. */
-  private isAtEnd(): boolean {
-    if (this.scan !== undefined) return false
-    const { cursor, selection } = this
-    return selection.nextStored(cursor) === undefined && selection.browse(cursor, 1).length === 0
-  }
-
+  /** Returns how many messages it has looked at. */
   private step(): number {
     const { clock } = this.state
     const { rate } = this.options
@@ -201,97 +188,32 @@ export class Redrive implements TimerOwner {
         : Math.min(this.allowance + (rate * passed) / 1000, Math.max(1, rate))
     const most = Math.min(Math.floor(this.allowance), movesPerTick - this.underWay, this.left)
     if (most <= 0) return 0
-    if (this.scan !== undefined) return this.stepStored(most)
-    const stored = this.selection.nextStored(this.cursor)
-    const end = stored?.position ?? Number.POSITIVE_INFINITY
-    const found = this.selection.browse(this.cursor, most).filter(({ position }) => position < end)
-    for (const { row, position } of found) {
-      this.count(position)
-      const target = this.targetOf(row)
-      if (target === undefined || !this.queue.messages.takeAt(position)) this.skip('no_destination')
-      else this.move(row, position, target)
-    }
-    if (stored !== undefined && found.length < most) this.startScan(stored)
-    return found.length
+    const { search, walk } = this
+    const budget = new PageBudget()
+    const leftAfter = this.left - most
+    let lookedAt = 0
+    walk.advance(search === undefined ? most : searchedPerStep, (row, position, isStored) => {
+      lookedAt++
+      if (search?.matches(row, budget) !== false) this.take(row, position, isStored)
+      return this.left > leftAfter && !budget.isSpent
+    })
+    return lookedAt
   }
 
-  /** Moves messages that the scan has read. After the last one, the next piece is read. */
-  private stepStored(most: number): number {
-    const end = Math.min(this.rows.length, this.readAt + most)
-    const from = this.readAt
-    while (this.readAt < end) {
-      const row = this.rows[this.readAt] as number
-      const position = this.positions[this.readAt] as number
-      this.readAt++
-      this.count(position)
-      const target = this.targetOf(row)
-      // A message that a consumer got meanwhile is neither moved nor skipped.
-      const taken = target === undefined ? -1 : this.queue.messages.takeStored(row, position)
-      if (target === undefined) {
-        this.state.messages.release(row)
-        this.skip('no_destination')
-      } else if (taken >= 0) this.move(taken, position, target)
-    }
-    if (this.readAt === this.rows.length && !this.reading) this.readMore()
-    return this.readAt - from
-  }
-
-  private startScan(stored: { readonly position: number; readonly log: QueueLog }): void {
-    const onMessage = (row: number, position: number): void => {
-      if (this.scan !== scan) return this.state.messages.release(row)
-      this.rows.push(row)
-      this.positions.push(position)
-    }
-    const onEnd = (exhausted: boolean): void => {
-      if (this.scan !== scan) return
-      this.reading = false
-      this.exhausted = exhausted
-      if (this.rows.length === 0) this.readMore()
-    }
-    const scan = new DiskScan(
-      this.selection,
-      this.state.log,
-      stored,
-      Math.min(this.left, storedPerScan),
-      onMessage,
-      onEnd,
-    )
-    this.scan = scan
-    this.exhausted = false
-    this.readMore()
-  }
-
-  private readMore(): void {
-    const { scan } = this
-    this.rows = []
-    this.positions = []
-    this.readAt = 0
-    if (scan === undefined) return
-    if (this.exhausted) {
-      this.scan = undefined
-      this.cursor = Math.max(this.cursor, scan.to)
-    } else {
-      // `read` may call `onEnd` before it returns.
-      this.reading = true
-      if (!scan.read()) this.reading = false
-    }
-  }
-
-  private stopReading(): void {
-    for (let i = this.readAt; i < this.rows.length; i++) {
-      this.state.messages.release(this.rows[i] as number)
-    }
-    this.rows = []
-    this.positions = []
-    this.readAt = 0
-    this.scan = undefined
-  }
-
-  /** Counts a message that was looked at. */
-  private count(position: number): void {
-    this.cursor = position + 1
+  private take(row: number, position: number, isStored: boolean): void {
+    const { messages } = this.queue
+    const target = this.targetOf(row)
+    let taken = row
+    if (target !== undefined && isStored) {
+      this.state.messages.hold(row)
+      taken = messages.takeStored(row, position)
+    } else if (target !== undefined && !messages.takeAt(position)) taken = -1
+    // A message that a consumer got meanwhile is neither moved nor skipped.
+    if (taken < 0) return
     this.left--
     this.allowance--
+    if (target === undefined) this.skip('no_destination')
+    else this.move(taken, position, target)
   }
 
   private skip(reason: SkipReason): void {
@@ -350,6 +272,11 @@ export class Redrive implements TimerOwner {
       return undefined
     return fitsShortstr(routingKey) ? { exchange, routingKey } : undefined
   }
+}
+
+function actionOf({ to }: RedriveOptions): NonNullable<RedriveProgress['action']> {
+  if (to === 'nowhere') return 'delete'
+  return typeof to === 'object' ? 'move' : 'redrive'
 }
 
 function skipReasonOf(failure: Failure): SkipReason {

@@ -520,6 +520,12 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     this.single?.remove(consumer)
   }
 
+  /** The messages that wait for a retry or for their group go back among the others. */
+  putBackAside(): void {
+    this.groups?.putBackAll(this)
+    this.messages.putBackRetries()
+  }
+
   /** Drops all messages that wait for a consumer; returns how many. */
   purge(): number {
     this.groups?.putBackAll(this)

@@ -6,6 +6,7 @@ import type { QueueLog } from '../log/log.ts'
 import { levelOf, levelSpan } from '../log/log.ts'
 import type { BacklogContext, BacklogQueue } from './backlog.ts'
 import { Backlog } from './backlog.ts'
+import { browse } from './browse.ts'
 import { ClearedMessages } from './cleared-messages.ts'
 import type { LengthLimit } from './length-limit.ts'
 import { ReadyList } from './ready-list.ts'
@@ -56,6 +57,18 @@ export class PriorityLevels {
   isLogged(position: number): boolean {
     const log = this.logOf(position)
     return log !== undefined && this.context.log.isAlive(log, position)
+  }
+
+  /** The lists of the levels that have ever had a message, the lowest first. */
+  lists(): ReadyList[] {
+    return this.backlogs.flatMap((backlog) => backlog?.list ?? [])
+  }
+
+  /** Whether a message waits at `position`, in memory or on disk. */
+  isWaiting(position: number): boolean {
+    const backlog = this.at(position)
+    if (backlog === undefined) return false
+    return backlog.isStored(position) || browse(backlog.list, position, 1)[0]?.position === position
   }
 
   /** Reads the next messages of a level from disk. */

@@ -51,6 +51,7 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   /** The waiting messages of all priorities. */
   ready: WaitingList
   readonly lowest: ReadyList
+  readonly levels: PriorityLevels
   /** Size of the bodies that wait or are delivered and unsettled. */
   bytes: number
   /** How many messages are on their way to the dead-letter exchange. */
@@ -66,7 +67,6 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   private readonly queue: HoldingQueue
   private readonly context: QueueContext
   private readonly table: MessageTable
-  private readonly levels: PriorityLevels
   /** Undefined in a transient queue. */
   private readonly log: QueueLog | undefined
   /** Delivery counts, which the delivery limit needs. Quorum queues only. */
@@ -361,9 +361,30 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     this.table.release(row)
   }
 
+  /** Drops the message that waits at `position`. If it is on disk only, it is not read. */
+  dropAt(position: number): void {
+    const level = this.levels.at(position)
+    if (level?.isStored(position) === true) {
+      level.list.remove(position, true)
+      this.bounds?.measured(0, level.list.removedBytes)
+      this.bytes -= level.list.removedBytes
+      this.forget(position)
+      this.context.log.settle(level.log as QueueLog, position, 1)
+      return
+    }
+    const row = takeOut(this.ready, position)
+    this.bounds?.left(row)
+    this.drop(row, position)
+  }
+
+  /** Ends the waits of delayed retries. */
+  putBackRetries(): void {
+    this.retries?.putBackAll()
+  }
+
   /** Drops all messages that wait; returns how many. */
   purge(): number {
-    this.retries?.putBackAll()
+    this.putBackRetries()
     this.followed = nowhere
     const count = this.ready.size()
     this.counts?.forgetIf((position) => this.levels.at(position)?.isStored(position) === true)

@@ -215,6 +215,11 @@ export class ReadyList implements WaitingList {
     return stored.size() > 0 ? first : this.base
   }
 
+  /** The position that the next new message will get. */
+  endPosition(): number {
+    return this.base + this.count
+  }
+
   oldestArrival(messages: MessageTable): number {
     if (this.isEmpty()) return 0
     const row = this.first()

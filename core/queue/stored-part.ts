@@ -118,15 +118,8 @@ export class StoredPart {
       this.diskBytes = this.onDisk === 0 ? 0 : this.diskBytes - this.removedBytes
       return removedOnDisk
     }
-    const mask = this.rows.length - 1
-    let low = 0
-    let high = this.count
-    while (low < high) {
-      const middle = (low + high) >> 1
-      if ((this.positions[(this.head + middle) & mask] as number) < position) low = middle + 1
-      else high = middle
-    }
-    const at = (this.head + low) & mask
+    const low = this.indexOf(position)
+    const at = (this.head + low) & (this.rows.length - 1)
     if (low === this.count || this.positions[at] !== position) return notThere
     const row = this.rows[at] as number
     if (row < 0) return notThere
@@ -221,14 +214,25 @@ export class StoredPart {
   /** Visits up to `most` messages in memory, from position `from` on. */
   each(from: number, most: number, onMessage: (row: number, position: number) => void): void {
     let left = most
-    for (let i = 0; i < this.count && left > 0; i++) {
+    for (let i = this.indexOf(from); i < this.count && left > 0; i++) {
       const at = (this.head + i) & (this.rows.length - 1)
-      const position = this.positions[at] as number
-      if (position >= from && (this.rows[at] as number) >= 0) {
-        left--
-        onMessage(this.rows[at] as number, position)
-      }
+      if ((this.rows[at] as number) < 0) continue
+      left--
+      onMessage(this.rows[at] as number, this.positions[at] as number)
     }
+  }
+
+  /** How many places in memory are before `position`. */
+  private indexOf(position: number): number {
+    const mask = this.rows.length - 1
+    let low = 0
+    let high = this.count
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if ((this.positions[(this.head + middle) & mask] as number) < position) low = middle + 1
+      else high = middle
+    }
+    return low
   }
 
   /** Notes that no message below `position` is on disk only. */

@@ -4,6 +4,7 @@
 import type { Done } from '../../shared/bus/answered.ts'
 import type { CommandName, CommandOf, CommandReplies } from '../../shared/bus/commands.ts'
 import type { Verdict } from '../../shared/bus/control.ts'
+import type { MarkCondition } from '../../shared/bus/mark-condition.ts'
 import type { Replies } from '../../shared/bus/replies.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import type { Principal } from '../../shared/topology/permissions.ts'
@@ -76,6 +77,7 @@ export interface QueueDelete {
   readonly ifUnused: boolean
   readonly ifEmpty: boolean
   readonly ifStream?: boolean
+  readonly ifMarked?: MarkCondition | undefined
 }
 
 export interface Authenticate {
@@ -128,6 +130,7 @@ export type QueueCommandName =
   | 'redriveQueue'
   | 'moveMessages'
   | 'deleteMessages'
+  | 'purgeMarked'
   | 'redriveStatus'
   | 'cancelRedrive'
   | 'queueConsumers'

@@ -183,9 +183,23 @@ export type QueueCommand =
       readonly queue: string
     }
   | {
-      readonly op: 'queueStatus' | 'redriveStatus' | 'cancelRedrive'
+      readonly op: 'redriveStatus' | 'cancelRedrive'
       readonly vhost: string
       readonly queue: string
+    }
+  | {
+      readonly op: 'queueStatus'
+      readonly vhost: string
+      readonly queue: string
+      /** The command is refused where an act on the messages of this mark would be. */
+      readonly mark?: string | undefined
+    }
+  | {
+      /** Drops the messages of a mark that still wait. */
+      readonly op: 'purgeMarked'
+      readonly vhost: string
+      readonly queue: string
+      readonly mark: string
     }
   | {
       readonly op: 'queueConsumers'
@@ -215,8 +229,14 @@ export type QueueCommand =
       readonly count?: number | undefined
       /** Bytes of each body at most; 1024 where it is undefined. */
       readonly bytes?: number | undefined
+      /** Only messages that have this text. With a `count` of 0, they are only counted. */
+      readonly search?: string | undefined
+      /** Only the messages of this mark; undefined: those that wait now. */
+      readonly mark?: string | undefined
+      /** Only messages that have come after this mark. */
+      readonly after?: string | undefined
     }
-  | {
+  | (JobMessages & {
       /** Sends dead letters back to where they died. One job at a time for each queue. */
       readonly op: 'redriveQueue'
       readonly vhost: string
@@ -225,18 +245,10 @@ export type QueueCommand =
       readonly to?: 'queue' | 'exchange' | undefined
       /** Other exchanges get nothing, since they are newer than the check of permissions. */
       readonly exchangeIds?: readonly number[] | undefined
-      /** Messages a second; undefined: as many as there is room for. */
-      readonly rate?: number | undefined
-      /** Messages in all; undefined: those that are there now. */
-      readonly count?: number | undefined
-      /** Which ones, by the positions that `peekQueue` tells; undefined: all. */
-      readonly positions?: readonly number[] | undefined
       /** Their headers go on telling of the deaths so far. */
       readonly keepDeaths?: boolean | undefined
-      /** The position to begin at: `next` of a job that did not get to the end. */
-      readonly from?: number | undefined
-    }
-  | {
+    })
+  | (JobMessages & {
       /**
        * Sends messages to another queue of the vhost, as they are. One job at a time for each queue:
        * `redriveStatus` tells of it, and `cancelRedrive` ends it.
@@ -246,21 +258,31 @@ export type QueueCommand =
       readonly queue: string
       /** The queue that gets them. */
       readonly to: string
-      /** Which ones, by the positions that `peekQueue` tells; undefined: those that are there now. */
-      readonly positions?: readonly number[] | undefined
-      /** As for `redriveQueue`. */
-      readonly rate?: number | undefined
-      readonly count?: number | undefined
-      readonly from?: number | undefined
-    }
-  | {
-      /** Deletes single messages that wait. It is a job like that of `moveMessages`. */
+    })
+  | (JobMessages & {
+      /** Deletes the messages that `ids`, `search` or `positions` name. It is a job like that of `moveMessages`. */
       readonly op: 'deleteMessages'
       readonly vhost: string
       readonly queue: string
-      /** The positions that `peekQueue` tells. */
-      readonly positions: readonly number[]
-    }
+    })
+
+/** Which messages a job takes, and how fast. Without any field, it takes all that wait when it begins. */
+export interface JobMessages {
+  /** As `peekQueue` tells them. The job is refused unless all of these messages still wait. */
+  readonly ids?: readonly string[] | undefined
+  /** As `peekQueue` tells them. Whatever is there is taken. */
+  readonly positions?: readonly number[] | undefined
+  /** Only messages that have this text. */
+  readonly search?: string | undefined
+  /** Only the messages of this mark. */
+  readonly mark?: string | undefined
+  /** Messages a second; undefined: as many as there is room for. */
+  readonly rate?: number | undefined
+  /** Messages at most. */
+  readonly count?: number | undefined
+  /** The position to begin at: `next` of a job that did not get to the end. */
+  readonly from?: number | undefined
+}
 
 /** On messages that an exchange delivers later. */
 export type DelayedMessageCommand =
@@ -369,7 +391,12 @@ export interface CommandReplies extends TraceReplies {
     readonly paused: boolean
     /** What holds for it now: its arguments and policies together. */
     readonly settings: QueueSettings
+    /** Stands for the messages that wait now (core/state/queue-marks.ts). Older releases tell none. */
+    readonly mark?: string
+    /** How many messages the mark of the command has. */
+    readonly marked?: number | undefined
   }
+  readonly purgeMarked: { readonly messages: number }
   readonly tailQueue: { readonly items: readonly TailedMessage[]; readonly next: number }
   readonly peekQueue: {
     readonly items: readonly PeekedMessage[]
@@ -377,6 +404,12 @@ export interface CommandReplies extends TraceReplies {
     readonly next?: number | undefined
     /** How many of the queue's messages are on disk only. */
     readonly onDisk?: number
+    /** The mark that the items are of, and how many messages it has. */
+    readonly mark?: string
+    readonly marked?: number
+    /** Of a search: how many messages this step has looked into, and how many of them have the text. */
+    readonly scanned?: number
+    readonly matches?: number
   }
   readonly redriveQueue: RedriveProgress
   readonly moveMessages: RedriveProgress
@@ -497,6 +530,8 @@ export interface TailedMessage extends MessageContent {
 }
 
 export interface PeekedMessage extends MessageContent {
+  /** Unlike the position, it never names another message. Only of one that waits. */
+  readonly id?: string
   readonly position: number
   readonly persistent: boolean
   readonly deliveryCount: number
@@ -508,7 +543,11 @@ export interface PeekedMessage extends MessageContent {
 
 /** How far a job has come that sends dead letters back. */
 export interface RedriveProgress {
+  /** Missing if the queue has had no job since it was declared or its shard has started. */
+  readonly action?: 'redrive' | 'move' | 'delete'
   readonly running: boolean
+  /** Somebody has ended it early. */
+  readonly stopped?: boolean
   readonly moved: number
   /** Messages that stay. */
   readonly skipped: number

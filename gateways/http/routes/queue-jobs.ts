@@ -1,0 +1,159 @@
+// Jobs that take messages out of a queue: they move them, send dead letters back, or delete them. A queue has
+// one at a time.
+
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { JobMessages, RedriveProgress } from '../../../shared/bus/commands.ts'
+import { checkAccess } from '../access.ts'
+import type { Api, Query } from '../api.ts'
+import { bodyOf } from '../api.ts'
+import { badRequest } from '../api-error.ts'
+import { booleanOf, integerOf, requireFields, shortTextOf } from '../body-fields.ts'
+import type { Json } from '../lists/list.ts'
+import type { QueueName } from '../messages/marks.ts'
+import { markedStatus } from '../messages/marks.ts'
+import { setParameter } from './parameters.ts'
+import { queueNameOf } from './queue-name.ts'
+import { queueOf } from './queues.ts'
+
+const management = { config: { access: 'management' } } as const
+
+export function addJobRoutes(server: FastifyInstance, api: Api): void {
+  const redrive = '/api/queues/:vhost/:queue/redrive'
+  const move = '/api/queues/:vhost/:queue/move'
+  const remove = '/api/queues/:vhost/:queue/delete-messages'
+
+  server.post(redrive, management, async (request) => {
+    const name = queueNameOf(api, request)
+    const json = bodyOf(request)
+    const { to = 'queue' } = json
+    if (to !== 'queue' && to !== 'exchange') throw badRequest("to is 'queue' or 'exchange'")
+    await api.checkAccess(request, 'queue', name.queue, 'read')
+    const exchangeIds: number[] = []
+    // Messages tell where they go, so the user has to be allowed to publish there whatever they tell.
+    if (to === 'queue') await api.checkAccess(request, 'exchange', '', 'write')
+    else {
+      for (const exchange of api.openVhostOf(request).exchanges.values()) {
+        await api.checkEveryKey(request, exchange, 'write')
+        exchangeIds.push(exchange.id)
+      }
+    }
+    const keepDeaths = booleanOf(json['keep_deaths'], false)
+    return renderProgress(
+      await api.command({
+        op: 'redriveQueue',
+        ...name,
+        ...(await messagesOf(api, name, json)),
+        to,
+        exchangeIds,
+        keepDeaths,
+      }),
+    )
+  })
+
+  server.post(move, management, async (request, reply) => {
+    const name = queueNameOf(api, request)
+    const json = bodyOf(request)
+    requireFields(json, ['destination'])
+    if (json['destination_uri'] !== undefined)
+      return reply.code(202).send(await moveByShovel(api, request, name))
+    await api.checkAccess(request, 'queue', name.queue, 'read')
+    await api.checkAccess(request, 'exchange', '', 'write')
+    return renderProgress(
+      await api.command({
+        op: 'moveMessages',
+        ...name,
+        ...(await messagesOf(api, name, json)),
+        to: String(json['destination']),
+      }),
+    )
+  })
+
+  server.post(remove, management, async (request) => {
+    const name = queueNameOf(api, request)
+    await api.checkAccess(request, 'queue', name.queue, 'read')
+    const messages = await messagesOf(api, name, bodyOf(request))
+    return renderProgress(await api.command({ op: 'deleteMessages', ...name, ...messages }))
+  })
+
+  for (const path of [redrive, move, remove]) {
+    server.get(path, management, async (request) => {
+      const { name: queue, vhost } = queueOf(api, request)
+      return renderProgress(await api.command({ op: 'redriveStatus', vhost: vhost.name, queue }))
+    })
+    server.delete(path, management, async (request) => {
+      const name = queueNameOf(api, request)
+      await api.checkAccess(request, 'queue', name.queue, 'read')
+      return renderProgress(await api.command({ op: 'cancelRedrive', ...name }))
+    })
+  }
+}
+
+/** A job moves messages only within its vhost. To any other place they go by a shovel that deletes itself. */
+async function moveByShovel(
+  api: Api,
+  request: FastifyRequest,
+  { queue, vhost }: QueueName,
+): Promise<Json> {
+  checkAccess(request.user, 'policymaker')
+  await api.checkAccess(request, 'queue', queue, 'read')
+  const json = bodyOf(request)
+  const { count, from, ids, mark, positions, rate, search } = await messagesOf(
+    api,
+    { queue, vhost },
+    json,
+  )
+  if ((from ?? ids ?? positions ?? search) !== undefined) {
+    throw badRequest(
+      'with destination_uri the oldest messages are moved, so from, ids, positions and search cannot be given',
+    )
+  }
+  const status = await api.command({ op: 'queueStatus', vhost, queue, mark })
+  const most = Math.min(count ?? Number.POSITIVE_INFINITY, status.marked ?? status.messages)
+  const messages = Math.min(status.messages, most)
+  const name = `Move from ${queue}`
+  const value = {
+    'src-uri': `amqp:///${encodeURIComponent(vhost)}`,
+    'src-queue': queue,
+    'src-predeclared': true,
+    'src-delete-after': (count ?? mark) === undefined ? 'queue-length' : messages,
+    'dest-uri': json['destination_uri'],
+    'dest-queue': String(json['destination']),
+    ...(rate === undefined ? {} : { 'max-rate': rate }),
+  }
+  await setParameter(api, request, { vhost, component: 'shovel', name, value }, 'src-uri')
+  return { shovel: name, messages }
+}
+
+export function countOf(value: unknown): number | undefined {
+  return value === undefined ? undefined : integerOf(value)
+}
+
+/** The messages that the body of a request names. Whatever is given and names none is refused: it must not mean all. */
+async function messagesOf(api: Api, name: QueueName, json: Query): Promise<JobMessages> {
+  const { count, from, ids, mark, positions, rate, search } = json
+  if (ids !== undefined && !(Array.isArray(ids) && ids.length > 0))
+    throw badRequest('ids is a list of one or more ids, as peek tells them')
+  if (positions !== undefined && !Array.isArray(positions))
+    throw badRequest('positions is a list, as peek tells them')
+  if (search !== undefined && shortTextOf(search, 'search') === '')
+    throw badRequest('search must not be empty')
+  if (mark !== undefined && typeof mark !== 'string')
+    throw badRequest('mark is a text, as peek tells it')
+  if ([ids, positions, search].filter((given) => given !== undefined).length > 1)
+    throw badRequest('only one of ids, positions and search can be given')
+  if ((ids ?? mark ?? search) !== undefined) await markedStatus(api, name)
+  return {
+    ids: ids?.map(String),
+    positions: positions?.map(integerOf),
+    search: search as string | undefined,
+    mark,
+    rate: countOf(rate),
+    count: countOf(count),
+    from: countOf(from),
+  }
+}
+
+function renderProgress(progress: RedriveProgress): Json {
+  const { action, left, moved, next, running, skipped, skippedBecause, stopped } = progress
+  return { action, running, stopped, moved, skipped, skipped_because: skippedBecause, left, next }
+}
