@@ -2,14 +2,22 @@
 
 import type { Item } from '../client/api.ts'
 import { path } from '../client/api.ts'
-import { usageError } from '../errors.ts'
+import { CliError, exitCodes, usageError } from '../errors.ts'
 import { pause } from '../pause.ts'
 import type { Argument, Call, Options, Result, Verb } from '../verb.ts'
 import { awaitShovel } from './links.ts'
 import { itemsOf, numberAt } from './overview.ts'
 
+const pageCountMax = 1000
+
 const queue: Argument = { name: 'queue', choices: 'queues' }
+const search = {
+  value: 'text',
+  about: 'only messages that have this text in the body, an id or a header',
+}
 const jobOptions: Options = {
+  id: { value: 'id', many: true, about: 'only this message, as peek prints its id' },
+  search,
   count: { value: 'number', about: 'how many messages (all that are there now)' },
   rate: { value: 'number', about: 'how many messages a second (as fast as possible)' },
 }
@@ -17,23 +25,22 @@ const jobOptions: Options = {
 export const queueControlVerbs: readonly Verb[] = [
   {
     name: 'peek',
-    about: 'print waiting messages without taking them out of the queue',
-    arguments: [queue, { name: 'position', about: 'where to begin (the oldest)', optional: true }],
-    options: { count: { value: 'number', about: 'how many messages (10)' } },
-    examples: ['peek orders', 'peek orders --count 100 --json'],
-    run: async ({ api, vhost, option }, name = '', from = '0') => {
-      const count = countOf(option('count') ?? '10')
-      const rows: Item[] = []
-      // A page ends early if its messages are large.
-      for (let next: unknown = from; next !== undefined && rows.length < count;) {
-        const query = `from=${encodeURIComponent(String(next))}&count=${count - rows.length}`
-        const page = await api.item(`${path`/queues/${vhost}/${name}/peek`}?${query}`)
-        rows.push(...itemsOf(page['items']))
-        next = page['next']
-      }
-      const columns = ['position', 'exchange', 'routing_key', 'payload_bytes', 'payload']
-      return { columns, rows }
+    about: 'print or search waiting messages without taking them out of the queue',
+    arguments: [
+      queue,
+      { name: 'position', about: 'where to begin (the next to be delivered)', optional: true },
+    ],
+    options: {
+      count: { value: 'number', about: 'how many messages (10; with --search, all matches)' },
+      search,
+      properties: { about: 'also print their properties and headers' },
     },
+    examples: [
+      'peek orders',
+      'peek orders --count 100 --json',
+      'peek orders.failed --search A-1042 --properties',
+    ],
+    run: peek,
   },
   ...['pause', 'resume'].map(
     (action): Verb => ({
@@ -86,18 +93,65 @@ export const queueControlVerbs: readonly Verb[] = [
   },
   {
     name: 'delete_messages',
-    about: 'delete single messages',
-    arguments: [queue, { name: 'position', about: 'as peek prints it', many: true }],
-    examples: ['delete_messages orders.failed 17 18'],
-    run: (call, name = '', ...positions) =>
+    about: 'delete single messages, or the matches of a search',
+    arguments: [
+      queue,
+      {
+        name: 'message',
+        about: 'its id as peek prints it, or its position, which a restart gives out again',
+        many: true,
+        optional: true,
+      },
+    ],
+    options: { search },
+    examples: [
+      'delete_messages orders.failed 0k3v9xq1b7c2dw-17',
+      'delete_messages orders.failed --search test-customer',
+    ],
+    run: (call, name = '', ...named) =>
       runJob(
         call,
         path`/queues/${call.vhost}/${name}/delete-messages`,
-        { positions: positions.map((position) => numberFrom(0, position)) },
+        messagesNamed(named),
         'deleted',
       ),
   },
 ]
+
+async function peek(call: Call, name = '', from = '0'): Promise<Result> {
+  const search = call.option('search')
+  const given = call.option('count') ?? (search === undefined ? '10' : undefined)
+  const count = given === undefined ? Number.POSITIVE_INFINITY : countOf(given)
+  const query = new URLSearchParams({ from, ...(search !== undefined && { search }) })
+  const rows: Item[] = []
+  // A page ends early if its messages are large, and so does a step of a search.
+  for (let scanned = 0; rows.length < count;) {
+    query.set('count', String(Math.min(count - rows.length, pageCountMax)))
+    const page = await call.api.item(`${path`/queues/${call.vhost}/${name}/peek`}?${query}`)
+    rows.push(...itemsOf(page['items']))
+    if (page['next'] === undefined) break
+    query.set('from', String(page['next']))
+    if (typeof page['mark'] === 'string') query.set('mark', page['mark'])
+    scanned += numberAt(page, 'scanned')
+    if (search !== undefined)
+      showProgress(call, `${rows.length} found in ${scanned} of ${page['messages_ready']} messages`)
+  }
+  showProgress(call, '')
+  const columns = ['position', 'exchange', 'routing_key', 'payload_bytes', 'payload', 'id']
+  return { columns: call.has('properties') ? [...columns, 'properties'] : columns, rows }
+}
+
+function messagesNamed(words: readonly string[]): object {
+  if (words.length === 0) return {}
+  return words.some((word) => /\w-/.test(word))
+    ? { ids: words }
+    : { positions: words.map((word) => numberFrom(0, word)) }
+}
+
+/** Replaces the last such line. Only a terminal gets it. */
+function showProgress({ quiet }: Call, line: string): void {
+  if (process.stderr.isTTY && !quiet) process.stderr.write(`\r${line}\x1b[K`)
+}
 
 /** Starts a job, and shows its progress in a terminal until it ends. `done` says what becomes of messages. */
 async function runJob(call: Call, at: string, body: object, done = 'moved'): Promise<Result> {
@@ -105,23 +159,29 @@ async function runJob(call: Call, at: string, body: object, done = 'moved'): Pro
     const value = call.option(name)
     return value === undefined ? undefined : countOf(value)
   })
-  let job = (await call.api.post(at, { ...body, count, rate })) as Item
+  const chosen = { search: call.option('search'), ids: call.has('id') ? call.all('id') : undefined }
+  let job = (await call.api.post(at, { ...chosen, ...body, count, rate })) as Item
+  const { action } = job
   if (typeof job['shovel'] === 'string') {
     await awaitShovel(call, job['shovel'])
     job = { running: false, moved: job['messages'] }
   }
-  const isShown = process.stderr.isTTY && !call.quiet
   while (job['running'] === true) {
-    if (isShown)
-      process.stderr.write(`\r${progressOf(job, done)}, ${numberAt(job, 'left')} left\x1b[K`)
+    showProgress(call, `${progressOf(job, done)}, ${numberAt(job, 'left')} left`)
     await pause(200)
     job = await call.api.item(at)
   }
-  if (isShown) process.stderr.write('\r\x1b[K')
+  showProgress(call, '')
+  if (job['action'] !== action) {
+    const text = 'the job was interrupted, since the broker has restarted or changed its leader'
+    throw new CliError(text, exitCodes.tryLater)
+  }
   const reasons = ((job['skipped_because'] ?? []) as Item[]).map(
     ({ count, text }) => `\n${count} stay because ${text}`,
   )
-  return { text: progressOf(job, done) + reasons.join(''), value: job }
+  const text = progressOf(job, done) + reasons.join('')
+  if (job['stopped'] !== true) return { text, value: job }
+  return { text: `Stopped before its end: ${text}`, value: job, exitCode: exitCodes.tryLater }
 }
 
 function progressOf(job: Item, done: string): string {

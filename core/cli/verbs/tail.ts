@@ -67,19 +67,23 @@ async function tailQueue(call: Call, name: string, feed: MessageFeed): Promise<v
   const isWaiting = numberAt(queue, 'consumers') === 0
   if (!isWaiting && (await isAdministrator(call))) return followDeliveries(call, name, feed)
   const at = path`/queues/${call.vhost}/${name}/peek`
-  const peek = (from: number, count: number): Promise<Item> =>
-    call.api.item(`${at}?from=${from}&count=${count}`)
+  const peek = (query: Readonly<Record<string, unknown>>): Promise<Item> => {
+    const given = Object.entries(query).filter(([, value]) => value !== undefined)
+    const pairs = given.map(([key, value]): [string, string] => [key, String(value)])
+    return call.api.item(`${at}?${new URLSearchParams(pairs)}`)
+  }
   // Positions count up from the first message that the queue ever had.
-  const [oldest] = itemsOf((await peek(0, 1))['items'])
+  const [first] = itemsOf((await peek({ count: 1 }))['items'])
   const waiting = numberAt(queue, 'messages_ready')
-  let from = Number(oldest?.['position'] ?? 0) + Math.max(0, waiting - lastShown)
+  let query: Item = { from: Number(first?.['position'] ?? 0) + Math.max(0, waiting - lastShown) }
   while (!feed.ended.aborted) {
-    const page = await peek(from, batch)
-    const items = itemsOf(page['items'])
-    feed.show(items)
-    for (const { position } of items) from = Math.max(from, Number(position) + 1)
-    const isAtEnd = items.length === 0 || page['next'] === undefined
-    if (isAtEnd && !feed.ended.aborted) await pause(idleMs, feed.ended)
+    const { items, mark, next } = await peek({ ...query, count: batch })
+    if (mark === undefined)
+      throw new CliError('the broker is older than this program', exitCodes.unavailable)
+    feed.show(itemsOf(items))
+    // In a queue with priorities, a later message can have a lower position.
+    query = next === undefined ? { after: mark } : { ...query, mark, from: next }
+    if (next === undefined && !feed.ended.aborted) await pause(idleMs, feed.ended)
   }
 }
 
