@@ -70,7 +70,8 @@ describePage('the page of a queue that grows', (use) => {
 
     const page = await use().open(`queues/%2F/${name}.failed`)
     await page.getByRole('button', { name: 'Look at messages' }).click()
-    await page.getByLabel('Search in the messages shown').fill('"order":2')
+    await page.getByLabel('Search all messages').fill('"order":2')
+    await page.keyboard.press('Enter')
     await expect.poll(() => page.locator('.message').count()).toBe(1)
     await page.getByLabel('Choose the message').check()
     await page.getByRole('button', { name: 'Move 1' }).click()
@@ -79,7 +80,7 @@ describePage('the page of a queue that grows', (use) => {
     await page.getByText('Done: 1 message moved').waitFor()
     expect(await lengthOf(`${name}.other`)).toBe(1)
 
-    await page.getByLabel('Search in the messages shown').fill('')
+    await page.getByLabel('Search all messages').fill('')
     await page.getByLabel('Choose the message').first().check()
     await use().check(page, 'queue-failed')
     await page.getByRole('button', { name: 'Send 1 back' }).click()

@@ -223,6 +223,8 @@ export interface ReadMessage {
   readonly payload_encoding: 'string' | 'base64'
   readonly payload_bytes: number
   readonly redelivered?: boolean
+  /** Only of one that waits. Unlike the position, it never names another message. */
+  readonly id?: string
   readonly position?: number
   /** Only in a live tail. The time is in milliseconds since 1970. */
   readonly sequence?: number

@@ -15,24 +15,24 @@ const previewLength = 200
 
 interface Props {
   readonly messages: readonly ReadMessage[]
-  /** Lets people choose messages, by their positions. */
+  /** Lets people choose messages, by their ids. */
   readonly choice?: MessageChoice
   /** Where they are; undefined: nothing leads to the picture of their way. */
   readonly vhost?: string
 }
 
 export interface MessageChoice {
-  readonly chosen: ReadonlySet<number>
-  toggle(position: number): void
+  readonly chosen: ReadonlySet<string>
+  toggle(id: string): void
 }
 
 export function MessageList({ choice, messages, vhost }: Props): VNode {
   return (
     <ol class="messages">
       {messages.map((message, index) => (
-        <li key={message.position ?? message.sequence ?? index}>
-          {choice !== undefined && message.position !== undefined && (
-            <ChoiceBox choice={choice} position={message.position} />
+        <li key={message.id ?? message.position ?? message.sequence ?? index}>
+          {choice !== undefined && message.id !== undefined && (
+            <ChoiceBox choice={choice} id={message.id} position={message.position} />
           )}
           <Message message={message} vhost={vhost} />
         </li>
@@ -43,16 +43,17 @@ export function MessageList({ choice, messages, vhost }: Props): VNode {
 
 interface BoxProps {
   readonly choice: MessageChoice
-  readonly position: number
+  readonly id: string
+  readonly position: number | undefined
 }
 
-function ChoiceBox({ choice, position }: BoxProps): VNode {
+function ChoiceBox({ choice, id, position }: BoxProps): VNode {
   return (
     <input
       type="checkbox"
       aria-label={`Choose the message at position ${position}`}
-      checked={choice.chosen.has(position)}
-      onChange={() => choice.toggle(position)}
+      checked={choice.chosen.has(id)}
+      onChange={() => choice.toggle(id)}
     />
   )
 }

@@ -1,40 +1,114 @@
-// Messages on their way to another queue: those that somebody has chosen, or all. Chosen ones can also be
-// deleted. A queue has one such job at a time.
+// Moves messages to another queue, sends dead letters back, or deletes messages: those that somebody has ticked,
+// the matches of a search, or all. A queue has one such job at a time.
 
 import type { VNode } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import { may } from '../../api/access.ts'
-import { pathOf, request } from '../../api/client.ts'
+import { pathOf } from '../../api/client.ts'
 import { change, useLive } from '../../api/live.ts'
 import type { Arguments, Queue, ReadMessage } from '../../api/types.ts'
 import { go, link } from '../../app/router.ts'
-import { ConfirmButton, DialogButton } from '../../parts/dialog.tsx'
-import { Form, SelectField, TextField, textIn, useAct } from '../../parts/form.tsx'
+import { ConfirmForm, Dialog } from '../../parts/dialog.tsx'
+import { Form, SelectField, TextField, textIn } from '../../parts/form.tsx'
+import { visible } from '../../parts/name.tsx'
 import { ErrorNotice, say } from '../../parts/notice.tsx'
-import { counted } from '../../parts/numbers.ts'
+import { count, counted } from '../../parts/numbers.ts'
+import { nameToType, useCounts } from './counts.ts'
+import { matchesText } from './message-tools.tsx'
 
-interface Progress {
-  readonly running: boolean
-  readonly moved: number
-  readonly skipped: number
-  readonly skipped_because?: readonly { readonly count: number; readonly text: string }[]
-  readonly left: number
+/** Messages as the API names them. */
+export type Selection =
+  | { readonly count: number; readonly ids: readonly string[] }
+  | { readonly count: number; readonly mark: string; readonly search?: string }
+
+/** What a dialog is about. It is fixed when the dialog opens, whatever becomes of the list behind it. */
+export interface Job {
+  readonly action: keyof typeof forms
+  readonly selection: Selection | 'all'
 }
 
-interface JobProps {
+interface DialogProps {
+  readonly job: Job
+  readonly queue: Queue
   readonly path: string
-  /** Positions of the chosen messages; none: all messages. */
-  readonly chosen: readonly number[]
-  onStart(done: Done): void
+  onStart(): void
+  onClose(): void
 }
 
-/** What becomes of the messages. */
-type Done = 'moved' | 'deleted'
+interface FormProps {
+  readonly queue: Queue
+  readonly selection: Selection
+  /** Begins the job, with further fields of its request. */
+  start(fields: object): Promise<void>
+}
 
-/** Jobs that were begun here: how many, and what the last one does. */
-export interface StartedJobs {
-  readonly count: number
-  readonly done: Done
+const forms = { redrive: RedriveForm, move: MoveForm, 'delete-messages': DeleteForm }
+
+/** What the button of a job says. */
+export function labelOf({ action, selection }: Job): string {
+  if (selection === 'all') return action === 'redrive' ? 'Send dead letters back' : 'Move all'
+  const some = 'ids' in selection ? count(selection.count) : matchesText(selection.count)
+  if (action === 'redrive') return `Send ${some} back`
+  return `${action === 'move' ? 'Move' : 'Delete'} ${some}`
+}
+
+export function JobDialog(props: DialogProps): VNode {
+  const { job, onClose, queue } = props
+  const JobForm = forms[job.action]
+  const { selection } = job
+  return (
+    <Dialog title={labelOf(job)} onClose={onClose}>
+      {selection === 'all' ? (
+        <FormForAll {...props} />
+      ) : (
+        <JobForm
+          queue={queue}
+          selection={selection}
+          start={(fields) => startJob(props, { ...selection, ...fields })}
+        />
+      )}
+    </Dialog>
+  )
+}
+
+function FormForAll(props: DialogProps): VNode {
+  const { counts, error, guard } = useCounts(props.path)
+  if (counts === undefined) return <ErrorNotice error={error} />
+  if (counts.messages_ready === 0) return <p>No message waits in this queue.</p>
+  const JobForm = forms[props.job.action]
+  const selection = { count: counts.messages_ready, mark: counts.mark }
+  return (
+    <JobForm
+      queue={props.queue}
+      selection={selection}
+      start={(fields) => guard(() => startJob(props, { ...selection, ...fields }))}
+    />
+  )
+}
+
+async function startJob({ job, onClose, onStart, path }: DialogProps, body: object): Promise<void> {
+  const { shovel } = await change<{ readonly shovel?: string }>(
+    'POST',
+    `${path}/${job.action}`,
+    body,
+  )
+  if (shovel === undefined) onStart()
+  else {
+    say(`The shovel “${shovel}” moves the messages, and then deletes itself.`)
+    go(link('shovels'))
+  }
+  onClose()
+}
+
+/** Says which messages a job takes. `fate` is what becomes of them. */
+function sentenceOf(selection: Selection, fate: string): string {
+  if ('ids' in selection)
+    return `${counted(selection.count, 'chosen message')} will be ${fate}. Other messages stay.`
+  const which =
+    selection.search === undefined
+      ? counted(selection.count, 'ready message')
+      : `${counted(selection.count, 'message')} with “${visible(selection.search)}”`
+  return `${which} will be ${fate}. Other messages stay, also those that come from now on.`
 }
 
 const places = [
@@ -75,100 +149,65 @@ export function useDeadLetters(
   )
 }
 
-/** Sends dead letters back to where they came from. */
-export function RedriveButton({ chosen, onStart, path }: JobProps): VNode {
+function RedriveForm({ selection, start }: FormProps): VNode {
   return (
-    <DialogButton
-      label={chosen.length === 0 ? 'Send dead letters back' : `Send ${chosen.length} back`}
-      title="Send dead letters back"
-    >
-      {(close) => (
-        <Form
-          verb="Send back"
-          act={async (fields) => {
-            const to = textIn(fields, 'to')
-            const positions = chosen.length === 0 ? {} : { positions: chosen }
-            await change('POST', `${path}/redrive`, { to, ...positions, ...rateIn(fields) })
-            onStart('moved')
-            close()
-          }}
-        >
-          <SelectField label="Where to" name="to" options={places} />
-          <RateField />
-          <p class="hint">Messages that never died stay here.</p>
-        </Form>
-      )}
-    </DialogButton>
+    <Form verb="Send back" act={(fields) => start({ to: textIn(fields, 'to'), ...rateIn(fields) })}>
+      <p>{sentenceOf(selection, 'sent back')}</p>
+      <SelectField label="Where to" name="to" options={places} />
+      <RateField />
+      <p class="hint">Messages that never died stay here.</p>
+    </Form>
   )
 }
 
-interface MoveProps extends JobProps {
-  readonly queue: Queue
-}
-
-export function MoveButton({ chosen, onStart, path, queue }: MoveProps): VNode {
+function MoveForm({ queue, selection, start }: FormProps): VNode {
+  const isAll = !('ids' in selection) && selection.search === undefined
+  const [typed, setTyped] = useState('')
+  const moved = Math.min(Number(typed) || selection.count, selection.count)
+  const move = (fields: FormData): Promise<void> => {
+    const uri = textIn(fields, 'uri')
+    return start({
+      destination: textIn(fields, 'destination'),
+      count: moved,
+      ...(uri !== '' && { destination_uri: uri }),
+      ...rateIn(fields),
+    })
+  }
   return (
-    <DialogButton
-      label={`Move ${chosen.length === 0 ? 'all' : chosen.length}`}
-      title="Move messages to another queue"
-    >
-      {(close) => (
-        <Form
-          verb="Move"
-          act={async (fields) => {
-            const [count, uri] = [textIn(fields, 'count'), textIn(fields, 'uri')]
-            const { shovel } = await change<{ readonly shovel?: string }>('POST', `${path}/move`, {
-              destination: textIn(fields, 'destination'),
-              ...(chosen.length > 0 && { positions: chosen }),
-              ...(count !== '' && { count: Number(count) }),
-              ...(uri !== '' && { destination_uri: uri }),
-              ...rateIn(fields),
-            })
-            if (shovel === undefined) onStart('moved')
-            else {
-              say(`The shovel “${shovel}” moves the messages, and then deletes itself.`)
-              go(link('shovels'))
-            }
-            close()
-          }}
-        >
-          <DestinationField queue={queue} />
-          {chosen.length === 0 && may('policymaker') && (
-            <TextField
-              label="At another broker"
-              name="uri"
-              hint="amqp://user:password@host/vhost, or empty for this virtual host."
-            />
-          )}
-          {chosen.length === 0 && (
-            <TextField
-              label="How many"
-              name="count"
-              type="number"
-              min={1}
-              hint="The oldest ones. Empty: all."
-            />
-          )}
-          <RateField />
-        </Form>
+    <Form verb="Move" act={move}>
+      <p>{sentenceOf({ ...selection, count: moved }, 'moved')}</p>
+      <DestinationField queue={queue} />
+      {isAll && may('policymaker') && (
+        <TextField
+          label="At another broker"
+          name="uri"
+          hint="amqp://user:password@host/vhost, or empty for this virtual host."
+        />
       )}
-    </DialogButton>
+      {isAll && (
+        <TextField
+          label="How many"
+          name="count"
+          type="number"
+          min={1}
+          hint="Those that would be delivered first. Empty: all."
+          onText={setTyped}
+        />
+      )}
+      <RateField />
+    </Form>
   )
 }
 
-export function DeleteButton({ chosen, onStart, path }: JobProps): VNode {
-  const messages = counted(chosen.length, 'message')
+function DeleteForm({ queue, selection, start }: FormProps): VNode {
   return (
-    <ConfirmButton
-      verb={`Delete ${chosen.length}`}
-      question={`Delete ${messages}?`}
-      act={async () => {
-        await change('POST', `${path}/delete-messages`, { positions: chosen })
-        onStart('deleted')
-      }}
+    <ConfirmForm
+      verb={labelOf({ action: 'delete-messages', selection })}
+      typed={nameToType(queue.name, selection.count)}
+      act={() => start({})}
     >
-      <p>{messages} will be lost, unless a consumer gets them before. Other messages stay.</p>
-    </ConfirmButton>
+      <p>{sentenceOf(selection, 'lost')}</p>
+    </ConfirmForm>
   )
 }
 
@@ -193,64 +232,5 @@ function DestinationField({ queue }: { readonly queue: Queue }): VNode {
         {data?.items.map(({ name }) => name !== queue.name && <option key={name} value={name} />)}
       </datalist>
     </>
-  )
-}
-
-const lookMs = 500
-
-interface ProgressProps {
-  readonly path: string
-  readonly started: StartedJobs
-  /** Messages are elsewhere now. */
-  onEnd(): void
-}
-
-/** How far the job of a queue has come, and what became of it. */
-export function JobProgress({ onEnd, path, started }: ProgressProps): VNode | null {
-  const [progress, setProgress] = useState<Progress>()
-  const { error, isBusy, run } = useAct()
-  useEffect(() => {
-    let isShown = true
-    let wasRunning = started.count > 0
-    const look = async (): Promise<void> => {
-      const found = await request<Progress>('GET', `${path}/redrive`)
-      if (!isShown) return
-      wasRunning ||= found.running
-      // What became of a job that ended before somebody came here is old news.
-      if (wasRunning) setProgress(found)
-      if (found.running) setTimeout(() => void run(look), lookMs)
-      else if (wasRunning) onEnd()
-    }
-    void run(look)
-    return () => {
-      isShown = false
-    }
-  }, [path, started.count])
-  if (progress === undefined) return <ErrorNotice error={error} />
-  const { left, moved, running, skipped } = progress
-  return (
-    <div class="notice job" role="status">
-      <span>
-        {running ? 'Under way: ' : 'Done: '}
-        {counted(moved, 'message')} {started.done}
-        {skipped > 0 && `, ${counted(skipped, 'message')} stayed`}
-        {running && `, ${counted(left, 'message')} left`}.
-        {!running &&
-          progress.skipped_because?.map(
-            ({ count, text }) => ` ${counted(count, 'message')} stayed because ${text}.`,
-          )}
-      </span>
-      {running && (
-        <button
-          type="button"
-          class="button small"
-          disabled={isBusy}
-          onClick={() => void run(() => change('DELETE', `${path}/redrive`))}
-        >
-          Stop
-        </button>
-      )}
-      <ErrorNotice error={error} />
-    </div>
   )
 }

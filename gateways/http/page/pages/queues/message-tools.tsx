@@ -1,56 +1,87 @@
-// Finds and chooses messages among those that are shown.
+// Searches the messages of a queue, and chooses among those that are shown.
 
 import type { VNode } from 'preact'
-import type { ReadMessage } from '../../api/types.ts'
 import type { MessageChoice } from '../../parts/message-list.tsx'
-import { counted } from '../../parts/numbers.ts'
+import { count, counted } from '../../parts/numbers.ts'
+import type { Browsing, Shown } from './browsing.ts'
 
-type Positions = ReadonlySet<number>
+type Ids = ReadonlySet<string>
 
-export function choiceOf(chosen: Positions, choose: (chosen: Positions) => void): MessageChoice {
+export function choiceOf(chosen: Ids, choose: (chosen: Ids) => void): MessageChoice {
   return {
     chosen,
-    toggle(position) {
+    toggle(id) {
       const next = new Set(chosen)
-      if (!next.delete(position)) next.add(position)
+      if (!next.delete(id)) next.add(id)
       choose(next)
     },
   }
 }
 
-/** Whether the text is in the body, the routing key, a property or a header. */
-export function isFound(message: ReadMessage, text: string): boolean {
-  const { payload, payload_encoding: encoding, properties, routing_key: routingKey } = message
-  const parts = [encoding === 'string' ? payload : '', routingKey, JSON.stringify(properties)]
-  return parts.some((part) => part.toLowerCase().includes(text.toLowerCase()))
+export function matchesText(matches: number): string {
+  return `${count(matches)} ${matches === 1 ? 'match' : 'matches'}`
 }
 
-interface Props {
-  readonly found: readonly ReadMessage[]
-  readonly chosen: Positions
-  choose(chosen: Positions): void
-  search(text: string): void
+export function MessageSearch({ browsing }: { readonly browsing: Browsing }): VNode {
+  const { isBusy, look, shown, stop } = browsing
+  const submit = (event: SubmitEvent): void => {
+    event.preventDefault()
+    look(String(new FormData(event.currentTarget as HTMLFormElement).get('search')))
+  }
+  return (
+    <form class="message-tools" onSubmit={submit}>
+      <input
+        type="search"
+        name="search"
+        aria-label="Search all messages"
+        placeholder="Text in a body, an id or a header"
+        onInput={(event) => event.currentTarget.value === '' && shown?.search && look('')}
+      />
+      <button type="submit" class="button">
+        Search
+      </button>
+      <span class="quiet" role="status">
+        {shown?.search && searchText(shown, isBusy)}
+      </span>
+      {isBusy && shown?.search && !shown.isComplete && (
+        <button type="button" class="button small" onClick={stop}>
+          Stop searching
+        </button>
+      )}
+    </form>
+  )
 }
 
-export function MessageTools({ choose, chosen, found, search }: Props): VNode {
-  const positions = found.flatMap(({ position }) => (position === undefined ? [] : [position]))
-  const areAll = positions.length > 0 && positions.every((position) => chosen.has(position))
+function searchText({ isComplete, matches, scanned, total }: Shown, isBusy: boolean): string {
+  if (isComplete) return `${matchesText(matches)} among ${counted(scanned, 'message')}`
+  const part = `${matchesText(matches)} in ${count(scanned)} of ${counted(total, 'message')}`
+  return `${isBusy ? 'Searching' : 'Not finished'}: ${part}`
+}
+
+interface ChooseProps {
+  readonly shown: Shown
+  readonly chosen: Ids
+  choose(chosen: Ids): void
+}
+
+export function ChooseAll({ choose, chosen, shown }: ChooseProps): VNode {
+  const { items, matches, search, total } = shown
+  const ids = items.flatMap(({ id }) => id ?? [])
+  const areAll = ids.length > 0 && ids.every((id) => chosen.has(id))
+  const all = search === '' ? total : matches
+  const part = items.length < all ? `${count(items.length)} of ` : ''
   return (
     <div class="message-tools">
       <label class="check">
         <input
           type="checkbox"
           checked={areAll}
-          onChange={() => choose(new Set(areAll ? [] : positions))}
+          onChange={() => choose(new Set(areAll ? [] : ids))}
         />
-        {chosen.size === 0 ? counted(found.length, 'message') : `${chosen.size} chosen`}
+        {chosen.size > 0
+          ? `${count(chosen.size)} chosen`
+          : part + counted(Math.max(all, items.length), 'message')}
       </label>
-      <input
-        type="search"
-        aria-label="Search in the messages shown"
-        placeholder="Search in the messages shown"
-        onInput={(event) => search(event.currentTarget.value)}
-      />
     </div>
   )
 }

@@ -1,19 +1,21 @@
 // The messages of a queue: looked at without being taken, taken, and published.
 
 import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
-import { request } from '../../api/client.ts'
+import { useEffect, useState } from 'preact/hooks'
 import { change } from '../../api/live.ts'
 import type { Queue, ReadMessage } from '../../api/types.ts'
 import { DialogButton } from '../../parts/dialog.tsx'
-import { Form, SelectField, TextField, textIn, useAct } from '../../parts/form.tsx'
+import { Form, SelectField, TextField, textIn } from '../../parts/form.tsx'
 import { MessageList } from '../../parts/message-list.tsx'
 import { EmptyState, ErrorNotice } from '../../parts/notice.tsx'
 import { PublishForm } from '../../parts/publish-form.tsx'
 import { Section } from '../../parts/section.tsx'
-import type { StartedJobs } from './jobs.tsx'
-import { DeleteButton, JobProgress, MoveButton, RedriveButton, useDeadLetters } from './jobs.tsx'
-import { choiceOf, isFound, MessageTools } from './message-tools.tsx'
+import type { Browsing, Shown } from './browsing.ts'
+import { departures, useBrowsing } from './browsing.ts'
+import { JobProgress } from './job-progress.tsx'
+import type { Job } from './jobs.tsx'
+import { JobDialog, labelOf, useDeadLetters } from './jobs.tsx'
+import { ChooseAll, choiceOf, MessageSearch } from './message-tools.tsx'
 import { LiveTail } from './tail.tsx'
 
 interface Props {
@@ -21,42 +23,18 @@ interface Props {
   readonly path: string
 }
 
-interface Peeked {
-  readonly items: readonly ReadMessage[]
-  /** Where the next ones begin; undefined: there are none. */
-  readonly next?: number | null
-}
-
-const pageSize = 20
-/** Of each body. */
-const shownBytes = 16_384
-
 export function QueueMessages({ path, queue }: Props): VNode | null {
-  const [shown, setShown] = useState<Peeked>()
-  const [chosen, setChosen] = useState<ReadonlySet<number>>(new Set())
-  const [search, setSearch] = useState('')
-  const [started, setStarted] = useState<StartedJobs>({ count: 0, done: 'moved' })
-  const { error, isBusy, run } = useAct()
-  const look = (from: number): Promise<void> =>
-    run(async () => {
-      const query = `count=${pageSize}&truncate=${shownBytes}&from=${from}`
-      const found = await request<Peeked>('GET', `${path}/peek?${query}`)
-      const before = from === 0 ? [] : (shown?.items ?? [])
-      setShown({ ...found, items: [...before, ...found.items] })
-      if (from === 0) setChosen(new Set())
-    })
-  const { items = [], next } = shown ?? {}
-  const found = search === '' ? items : items.filter((message) => isFound(message, search))
+  const { browsing, choose, chosen } = useChoosing(queue, path)
+  const { error, isBusy, look, shown } = browsing
+  const { items = [], next, search = '' } = shown ?? {}
+  const [job, setJob] = useState<Job>()
+  const [started, setStarted] = useState(0)
   const areDead = useDeadLetters(queue, path, items)
   const mayPublish = queue.permissions?.publish === true
   const isStream = queue.type === 'stream'
   const isReadable = !isStream && queue.permissions?.read === true
-  const hasMessages = isReadable && (queue.messages_ready ?? 0) > 0
-  const job = {
-    path,
-    chosen: [...chosen],
-    onStart: (done: StartedJobs['done']) => setStarted({ count: started.count + 1, done }),
-  }
+  const hasMessages = isReadable && ((queue.messages_ready ?? 0) > 0 || items.length > 0)
+  const jobs = hasMessages ? jobsFor(selectionOf(shown, chosen), mayPublish, areDead) : []
   if (!isReadable && !mayPublish) return null
   return (
     <Section
@@ -64,7 +42,7 @@ export function QueueMessages({ path, queue }: Props): VNode | null {
       acts={
         <>
           {isReadable && (
-            <button type="button" class="button" disabled={isBusy} onClick={() => void look(0)}>
+            <button type="button" class="button" disabled={isBusy} onClick={() => look(search)}>
               {shown === undefined ? 'Look at messages' : 'Look again'}
             </button>
           )}
@@ -73,9 +51,16 @@ export function QueueMessages({ path, queue }: Props): VNode | null {
               {() => <LiveTail path={path} vhost={queue.vhost} />}
             </DialogButton>
           )}
-          {hasMessages && areDead && mayPublish && <RedriveButton {...job} />}
-          {hasMessages && mayPublish && <MoveButton {...job} queue={queue} />}
-          {hasMessages && chosen.size > 0 && <DeleteButton {...job} />}
+          {jobs.map((each) => (
+            <button
+              key={each.action}
+              type="button"
+              class={`button ${each.action === 'delete-messages' ? 'bad' : ''}`}
+              onClick={() => setJob(each)}
+            >
+              {labelOf(each)}
+            </button>
+          ))}
           {isReadable && (
             <DialogButton label="Get messages">{() => <GetForm path={path} />}</DialogButton>
           )}
@@ -95,33 +80,89 @@ export function QueueMessages({ path, queue }: Props): VNode | null {
       }
     >
       <ErrorNotice error={error} />
-      {isReadable && (
-        <JobProgress
+      {job !== undefined && (
+        <JobDialog
+          job={job}
+          queue={queue}
           path={path}
-          started={started}
-          onEnd={() => void (shown === undefined ? setChosen(new Set()) : look(0))}
+          onStart={() => setStarted(started + 1)}
+          onClose={() => setJob(undefined)}
         />
       )}
+      {isReadable && <JobProgress path={path} started={started} />}
+      {isReadable && <MessageSearch browsing={browsing} />}
       {isStream && (
         <p class="quiet">Consumers read a stream from where they like, and its messages stay.</p>
       )}
       {isReadable && shown === undefined && (
         <p class="quiet">Looking at messages takes none: consumers get them as before.</p>
       )}
-      {shown !== undefined && items.length === 0 && <EmptyState title="No message waits here." />}
-      {items.length > 0 && (
+      {shown?.isComplete && items.length === 0 && (
+        <EmptyState
+          title={search === '' ? 'No message waits here.' : 'No message has this text.'}
+        />
+      )}
+      {shown !== undefined && items.length > 0 && (
         <>
-          <MessageTools found={found} chosen={chosen} choose={setChosen} search={setSearch} />
-          <MessageList messages={found} vhost={queue.vhost} choice={choiceOf(chosen, setChosen)} />
+          <ChooseAll shown={shown} chosen={chosen} choose={choose} />
+          <MessageList messages={items} vhost={queue.vhost} choice={choiceOf(chosen, choose)} />
         </>
       )}
-      {typeof next === 'number' && (
-        <button type="button" class="button" disabled={isBusy} onClick={() => void look(next)}>
+      {next !== undefined && !(search && shown?.isComplete && items.length >= shown.matches) && (
+        <button type="button" class="button" disabled={isBusy} onClick={browsing.showMore}>
           Show more
         </button>
       )}
     </Section>
   )
+}
+
+interface Choosing {
+  readonly browsing: Browsing
+  /** The ids of the ticked messages. */
+  readonly chosen: ReadonlySet<string>
+  choose(ids: ReadonlySet<string>): void
+}
+
+/** The list is read again when messages have left. Ticks end with their list, and count only while they are shown. */
+function useChoosing(queue: Queue, path: string): Choosing {
+  const browsing = useBrowsing(path)
+  const { items = [], search = '' } = browsing.shown ?? {}
+  const [ticked, choose] = useState<ReadonlySet<string>>(new Set())
+  const look = (text: string): void => {
+    choose(new Set())
+    browsing.look(text)
+  }
+  // Somebody else may have purged the queue.
+  const isEmptied = queue.messages_ready === 0 && queue.consumers === 0
+  useEffect(() => browsing.shown && look(search), [departures.value])
+  useEffect(() => (isEmptied && items.length > 0 ? look(search) : undefined), [isEmptied])
+  const chosen = new Set(items.flatMap(({ id = '' }) => (ticked.has(id) ? [id] : [])))
+  return { browsing: { ...browsing, look }, chosen, choose }
+}
+
+/** What the buttons act on. Undefined: nothing, since a search has found nothing or has not finished. */
+function selectionOf(
+  shown: Shown | undefined,
+  chosen: ReadonlySet<string>,
+): Job['selection'] | undefined {
+  if (chosen.size > 0) return { count: chosen.size, ids: [...chosen] }
+  if (shown === undefined || shown.search === '') return 'all'
+  const { isComplete, mark, matches: count, search } = shown
+  return isComplete && count > 0 ? { count, mark, search } : undefined
+}
+
+function jobsFor(
+  selection: Job['selection'] | undefined,
+  mayPublish: boolean,
+  areDead: boolean,
+): Job[] {
+  if (selection === undefined) return []
+  const actions: Job['action'][] = []
+  if (mayPublish && areDead) actions.push('redrive')
+  if (mayPublish) actions.push('move')
+  if (selection !== 'all') actions.push('delete-messages')
+  return actions.map((action) => ({ action, selection }))
 }
 
 const modes = [
@@ -136,6 +177,7 @@ function GetForm({ path }: { readonly path: string }): VNode {
   const get = async (fields: FormData): Promise<void> => {
     const options = { count: Number(textIn(fields, 'count')), ackmode: textIn(fields, 'ackmode') }
     setMessages(await change('POST', `${path}/get`, { ...options, encoding: 'auto' }))
+    departures.value++
   }
   return (
     <>
