@@ -105,13 +105,17 @@ export class GatewaySubscription {
       identity: '',
     }
     source.table.add(binding)
+    if (old !== undefined) this.record.inbound.delete(old)
+    this.record.inbound.add(binding)
     this.bindings.set(key, binding)
   }
 
   unbind(exchange: string, filter: string): void {
     const key = `${exchange.length}:${exchange}${filter}`
     const binding = this.bindings.get(key)
-    binding?.source.table.remove(binding)
+    if (binding === undefined) return
+    binding.source.table.remove(binding)
+    this.record.inbound.delete(binding)
     this.bindings.delete(key)
   }
 

@@ -42,6 +42,7 @@ import { purgeMarked } from './marked-purge.ts'
 import { peekQueue, queueStatus } from './queue-commands.ts'
 import { tailQueue } from './queue-tail.ts'
 import type { Redrives } from './redrive.ts'
+import { findFullQueues, listDependants, ownersOf, tryRoute } from './routes/route-commands.ts'
 import { deleteTrace, joinTraces, listTraces, readTrace, startTrace } from './trace-commands.ts'
 
 export interface CommandContext {
@@ -68,6 +69,15 @@ export function runCommand<K extends CommandName>(
     const { items } = command as CommandOf<DeclarationCommandName>
     const requestFor = name === 'declareMissing' ? declareIfMissing : deleteIfThere
     registry.runAll(items, requestFor, done as Done<DeclarationCommandName>)
+  } else if (name === 'tryRoute' || name === 'tryDeadLetters') {
+    const ask = (question: CommandOf<'findFullQueues'>, answer: Done<'findFullQueues'>): void =>
+      runCommand(context, peers, registry, question, answer)
+    tryRoute(
+      context.state,
+      command as CommandOf<'tryRoute' | 'tryDeadLetters'>,
+      ask,
+      done as Done<'tryRoute'>,
+    )
   } else if (decides(name)) {
     // A command that is not for the shards belongs to the registry, but the compiler cannot infer
     // that.
@@ -167,6 +177,12 @@ const shardCommands: { readonly [K in CommandName]?: ShardCommand<K> } = {
   })),
   cancelDelayed: onExchange(cancelDelayed, addDone),
   deliverDelayed: onExchange(deliverDelayed, addDone),
+  findFullQueues: {
+    shardsFor: ownersOf,
+    run: ({ state }, command, done) => done(findFullQueues(state, command)),
+    join: (one, other) => ({ ids: [...one.ids, ...other.ids] }),
+  },
+  listDependants: onShard(() => registryShard, listDependants),
   startTrace: onTraces(startTrace, (one) => one),
   listTraces: onTraces(listTraces, (one) => one),
   readTrace: onTraces(readTrace, joinTraces),
@@ -176,6 +192,8 @@ const shardCommands: { readonly [K in CommandName]?: ShardCommand<K> } = {
     | QueueCommandName
     | DelayCommandName
     | ClientCommandName
+    | 'findFullQueues'
+    | 'listDependants'
     | TraceCommandName]: ShardCommand<K>
 }
 
@@ -238,7 +256,7 @@ function onQueue<K extends QueueCommandName>(
 }
 
 /** For commands that one shard carries out alone. */
-function onShard<K extends ClientCommandName>(
+function onShard<K extends CommandName>(
   shardOf: (command: CommandOf<K>) => number,
   act: (state: ShardState, command: CommandOf<K>) => CommandAnswer<K>,
 ): ShardCommand<K> {

@@ -101,7 +101,7 @@ class DirectTable implements BindingTable {
   }
 }
 
-class FanoutTable implements BindingTable {
+export class FanoutTable implements BindingTable {
   readonly cacheable = true
   readonly matchesEveryKey = false
   readonly #targets = new TargetSet()

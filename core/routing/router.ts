@@ -68,6 +68,14 @@ export interface JudgedMessage {
   randomFor(exchange: ExchangeRecord, draw: () => number): number
 }
 
+/** A message that is only tried, and hears what each exchange does with it. */
+export interface ObservedMessage extends JudgedMessage {
+  /** The bindings of `exchange` have found `targets`. The message goes on to what is left in that list. */
+  onMatched(exchange: ExchangeRecord, targets: TargetList): void
+  /** `exchange` passes the message to its alternate, which may be missing. */
+  onAlternate(exchange: ExchangeRecord): void
+}
+
 /** The facts of a message without headers and properties. */
 export const noFacts: MessageFacts = {
   headers: () => undefined,
@@ -101,6 +109,7 @@ export class Router {
   #releasedBy: ExchangeRecord | undefined = undefined
   /** The message, if exchanges were asked whether it is a duplicate. */
   #judged: JudgedMessage | undefined = undefined
+  #observed: ObservedMessage | undefined = undefined
   // The routing keys from CC and BCC: start and end of each in the bytes of the input.
   readonly #extraKeys: number[] = []
   /** Whether the only one of these keys is that of an MQTT packet id. It is not valid if there are none. */
@@ -203,6 +212,20 @@ export class Router {
     this.routeFrom(exchange, bytes, exchangeAndKeyAt, extraAt, extraSize, facts, into)
     this.#releasedBy = undefined
     this.#judged = undefined
+  }
+
+  /** Does the same as `routeJudged`, for a message whose head begins `bytes`. */
+  routeObserved(
+    message: ObservedMessage,
+    bytes: Uint8Array,
+    extraAt: number,
+    extraSize: number,
+    facts: MessageFacts,
+    into: Route,
+  ): void {
+    this.#observed = message
+    this.routeJudged(message, bytes, 0, extraAt, extraSize, facts, into)
+    this.#observed = undefined
   }
 
   /** Does the same as `route`, but begins at `exchange`, whatever exchange the message names. */
@@ -330,6 +353,7 @@ export class Router {
     const byRoutingKey = targets.count
     if (this.#extraKeys.length > 0) this.#matchExtraKeys(exchange)
     if (!table.cacheable) into.cacheable = false
+    this.#observed?.onMatched(exchange, targets)
     // A message is not routed just because queues keep its packet id.
     if ((this.#isPacketIdKey ? byRoutingKey : targets.count) === 0) this.#visitAlternate(exchange)
     for (let i = 0; i < targets.count; i++) this.#reach(targets.items[i] as RouteTarget, into)
@@ -365,6 +389,7 @@ export class Router {
 
   #visitAlternate(exchange: ExchangeRecord): void {
     if (exchange.alternate === undefined) return
+    this.#observed?.onAlternate(exchange)
     const alternate = exchange.vhost.exchanges.get(exchange.alternate)
     // Alternate exchanges can form a loop. The mark ends it.
     if (alternate === undefined || alternate.routeMark === this.#stamp) return

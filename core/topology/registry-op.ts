@@ -9,6 +9,7 @@ import type { Replies } from '../../shared/bus/replies.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import type { Principal } from '../../shared/topology/permissions.ts'
 import type { Grant } from '../../shared/topology/rights.ts'
+import type { SameIds } from '../../shared/topology/same-ids.ts'
 
 /** The connection that makes a request. `owner` is the id by which it owns exclusive queues. */
 export interface Actor extends Principal {
@@ -33,13 +34,13 @@ export interface ExchangeDeclare {
   readonly arguments: FieldTable
 }
 
-export interface ExchangeDelete {
+export interface ExchangeDelete extends SameIds {
   readonly op: 'exchangeDelete'
   readonly exchange: string
   readonly ifUnused: boolean
 }
 
-export interface ExchangeBinding {
+export interface ExchangeBinding extends SameIds {
   readonly op: 'exchangeBind' | 'exchangeUnbind'
   readonly destination: string
   readonly source: string
@@ -63,7 +64,7 @@ export interface QueueDeclare {
   readonly arguments: FieldTable
 }
 
-export interface QueueBinding {
+export interface QueueBinding extends SameIds {
   readonly op: 'queueBind' | 'queueUnbind'
   readonly queue: string
   readonly exchange: string
@@ -152,6 +153,9 @@ export type ClientCommandName =
 /** Commands on the traces of messages, of which every shard has a part. */
 export type TraceCommandName = 'startTrace' | 'listTraces' | 'readTrace' | 'deleteTrace'
 
+/** Questions about where messages would go. */
+export type RouteCommandName = 'tryRoute' | 'tryDeadLetters' | 'findFullQueues' | 'listDependants'
+
 /** Commands of many declarations, of which the registry decides each. */
 export type DeclarationCommandName = 'declareMissing' | 'deleteDeclared'
 
@@ -162,6 +166,7 @@ export type RegistryCommandName = Exclude<
   | DelayCommandName
   | ClientCommandName
   | DeclarationCommandName
+  | RouteCommandName
   | TraceCommandName
 >
 

@@ -8,8 +8,10 @@ import type { BasicProperties } from '../message/properties.ts'
 import type { FieldTable } from '../message/value.ts'
 import type { QueueSettings, QueueTypeName } from '../queue-settings.ts'
 import type { NamedPassword, StoredPassword } from '../topology/passwords.ts'
+import type { SameIds } from '../topology/same-ids.ts'
 import type { Answered, Done } from './answered.ts'
 import type { QueueTrouble } from './queue-trouble.ts'
+import type { RouteCommand, RouteReplies } from './route-commands.ts'
 import type { TraceCommand, TraceReplies } from './trace-commands.ts'
 
 /** What a command asks. `undefined` is as good as a field that is missing. */
@@ -23,6 +25,7 @@ export type OperatorCommand =
   | QueueCommand
   | DelayedMessageCommand
   | ClientCommand
+  | RouteCommand
   | TraceCommand
 
 export type VhostCommand =
@@ -38,7 +41,7 @@ export type VhostCommand =
     }
   /** Copies the messages of the vhost to `amq.rabbitmq.trace`, or ends that. */
   | { readonly op: 'traceVhost'; readonly name: string; readonly traced: boolean }
-  | { readonly op: 'deleteVhost'; readonly name: string }
+  | ({ readonly op: 'deleteVhost'; readonly name: string } & SameIds)
 
 export type UserCommand =
   | {
@@ -333,7 +336,7 @@ export type ClientCommand =
   | { readonly op: 'clearThrottledLogins' }
 
 /** What each command is answered when it is not refused. */
-export interface CommandReplies extends TraceReplies {
+export interface CommandReplies extends RouteReplies, TraceReplies {
   readonly addVhost: Done
   readonly changeVhost: Done
   readonly traceVhost: Done
