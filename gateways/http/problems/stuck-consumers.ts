@@ -17,6 +17,8 @@ const patienceMs = 300_000
 const patienceFactor = 3
 /** Fewer messages than that come and go in the queue of any slow worker. */
 const growthMin = 10
+/** A queue that has got nothing for so long has stopped growing. So a batch that a worker begins with is no growth. */
+const pauseMs = 15_000
 /** Counters have to be watched for so long before they show growth. */
 const firstRateMs = 1000
 
@@ -52,11 +54,12 @@ function isHeldUp({ ready, unacknowledged }: BackloggedQueue): boolean {
   return unacknowledged > 0 && ready >= growthMin
 }
 
-/** It has grown since its last delivery, or does so now by more than a message a second. */
-function isGrowing({ api }: Watch, backlog: BackloggedQueue): boolean {
+/** It has kept growing since its last delivery, or gains more than a message a second. */
+function isGrowing({ api: { statistics }, now }: Watch, backlog: BackloggedQueue): boolean {
   if (!isHeldUp(backlog)) return false
-  if (backlog.ready - backlog.readyThen >= growthMin) return true
-  return api.statistics.queueCounters(backlog.queue).rate(QueueColumn.ready) > 1
+  const { queue, ready, readyThen } = backlog
+  if (ready - readyThen >= growthMin) return now - statistics.idleSince(queue) < pauseMs
+  return statistics.queueCounters(queue).rate(QueueColumn.ready) > 1
 }
 
 function standsStill(backlog: BackloggedQueue, now: number): boolean {

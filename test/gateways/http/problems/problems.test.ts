@@ -137,9 +137,9 @@ function nodeWithFullConsumer(ready: number, idleMs = 0): WatchedNode {
 }
 
 test.each([
-  ['fast', { ready: 250 }, '1,000'],
-  ['slowly', { ready: 3 }, '12'],
-  ['while other consumers work', { ready: 50, delivered: 200 }, '200'],
+  ['fast', { published: 250, ready: 250 }, '1,000'],
+  ['slowly', { published: 3, ready: 3 }, '12'],
+  ['while other consumers work', { published: 250, ready: 50, delivered: 200 }, '200'],
 ])(
   'a consumer that holds its prefetch is named after 20 seconds if its queue grows %s',
   async (_, counts, waiting) => {
@@ -176,6 +176,16 @@ test('a slow worker is none while its queue does not grow', async () => {
   node.count('orders', q, { ready: 2 })
   await node.pass(5)
   expect(await node.look()).toEqual([])
+})
+
+test('a slow worker is none that has got a batch of work', async () => {
+  const node = nodeWithFullConsumer(1)
+  await node.look()
+  node.count('orders', q, { published: 500, ready: 500 })
+  for (let seconds = 0; seconds < 60; seconds += 5) {
+    await node.pass(5)
+    expect(await node.look()).toEqual([])
+  }
 })
 
 test('a stuck client is named to who may see it, and closed by who may do that', async () => {
