@@ -71,8 +71,12 @@ function link(page, path) {
 
 const toManagement = (path) => '../'.repeat(sitePath(path).split('/').length)
 
-const highlight = (code, language) =>
-  highlighter.getLanguage(language) ? highlighter.highlight(code, { language }).value : ''
+/** A block can be wider than the screen, so the keyboard has to reach it for scrolling. */
+function highlight(code, language) {
+  const known = highlighter.getLanguage(language) ? language : 'plaintext'
+  const html = highlighter.highlight(code, { language: known }).value
+  return `<pre tabindex="0"><code>${html}</code></pre>`
+}
 
 /** The same anchors as on GitHub, so that a link works in both places. */
 const slugify = (title) =>

@@ -13,7 +13,7 @@ import { CORE_PROFILES, describeBrokers } from './profiles.ts'
 import { PATIENCE_MS } from './wait.ts'
 
 const desktop = { width: 1280, height: 800 }
-const phone = { width: 390, height: 844 }
+const phone = { width: 320, height: 700 }
 
 const checkedInDark: readonly string[] = ['overview', 'queue', 'queue-growth', 'topology', 'user']
 
