@@ -20,6 +20,7 @@ import { policyVerbs } from './verbs/policies.ts'
 import { queueControlVerbs } from './verbs/queue-control.ts'
 import { queueVerbs } from './verbs/queues.ts'
 import { replicaVerbs } from './verbs/replicas.ts'
+import { routingVerbs } from './verbs/routing.ts'
 import { securityVerbs } from './verbs/security.ts'
 import { shellVerbs } from './verbs/shell.ts'
 import { shortStatus } from './verbs/status.ts'
@@ -39,7 +40,7 @@ export interface VerbGroup {
 /** The verbs of rabbitmqctl and of rabbitmq-diagnostics, -queues, -streams and -upgrade. Each of them has them all. */
 const forOperators: readonly VerbGroup[] = [
   { title: 'Queues', verbs: [...queueVerbs, ...queueControlVerbs, ...replicaVerbs] },
-  { title: 'Exchanges and bindings', verbs: exchangeVerbs },
+  { title: 'Exchanges and bindings', verbs: [...exchangeVerbs, ...routingVerbs] },
   { title: 'Clients', verbs: [...connectionVerbs, ...streamClientVerbs] },
   { title: 'Users', verbs: userVerbs },
   { title: 'Permissions', verbs: permissionVerbs },

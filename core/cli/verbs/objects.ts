@@ -8,6 +8,7 @@ import type { Listing } from '../output/result.ts'
 import type { Call, Option, Verb } from '../verb.ts'
 import { parseJson } from './json-argument.ts'
 import { fieldOf } from './listing.ts'
+import { deleteAndWarn } from './routing.ts'
 
 interface Field {
   readonly about?: string
@@ -205,7 +206,10 @@ export const objectVerbs: readonly Verb[] = [
       `delete a ${each.name.replace('_', ' ')}`,
       each.keys ?? name,
       async (call, given) => {
-        await call.api.delete((each.deletePath ?? each.path)(given, call.vhost))
+        const at = (each.deletePath ?? each.path)(given, call.vhost)
+        const remove = (): Promise<unknown> => call.api.delete(at)
+        if (each.name !== 'queue' && each.name !== 'exchange') await remove()
+        else await deleteAndWarn(call, each.name, text(given, 'name'), remove)
         return `${each.name} deleted`
       },
     ),

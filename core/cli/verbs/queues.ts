@@ -5,6 +5,7 @@ import { path, RefusedError } from '../client/api.ts'
 import { CliError, exitCodes } from '../errors.ts'
 import type { Argument, Call, Verb } from '../verb.ts'
 import { listVerb, sameNames } from './listing.ts'
+import { deleteAndWarn } from './routing.ts'
 
 export const queueArgument: Argument = { name: 'queue', choices: 'queues' }
 
@@ -88,7 +89,8 @@ export const queueVerbs: readonly Verb[] = [
       const { messages_ready: ready = 0 } = await queueOf(call, queue, exitCodes.usage)
       const conditions = ['if-empty', 'if-unused'].filter((condition) => call.has(condition))
       const query = conditions.map((condition) => `${condition}=true`).join('&')
-      await call.api.delete(path`/queues/${call.vhost}/${queue}` + (query && `?${query}`))
+      const at = path`/queues/${call.vhost}/${queue}` + (query && `?${query}`)
+      await deleteAndWarn(call, 'queue', queue, () => call.api.delete(at))
       return `Queue was successfully deleted with ${ready} ready messages`
     },
   },
