@@ -82,6 +82,8 @@ export type Reason =
 /** What a shard answers when it does not do what it was asked. */
 export interface Refusal extends PeerError {
   readonly reason: Reason
+  /** The explanation for people, where `text` has RabbitMQ's Erlang terms for the sake of its clients. */
+  readonly plain?: string
   /** The limit that is reached, if it is one that operators can look at. */
   readonly limit?: Limit
   /** For a login that is throttled: when its password would be checked again. */
@@ -128,6 +130,12 @@ export function connectionError(name: ReplyName, explanation: string): PeerError
 export function explanationOf({ text }: Pick<PeerError, 'text'>): string {
   const at = text.indexOf(' - ')
   return at < 0 ? text : text.slice(at + 3)
+}
+
+/** What the HTTP API and the command line say of a refusal. */
+export function plainTextOf(error: PeerError & Pick<Refusal, 'plain'>): string {
+  // What is refused to operators has no name of AMQP in front.
+  return error.plain ?? error.text.replace(/^[A-Z_]+ - /, '')
 }
 
 /** `NAME - explanation`, cut so that it fits a shortstr. */

@@ -17,7 +17,7 @@ export interface ExchangeType {
   /** Checks the arguments of a new exchange. Returns the text of the error 406, or undefined. */
   checkArguments(args: FieldTable): string | undefined
   /** Checks a binding of an exchange with the arguments `args`. Returns the text of the 406, or undefined. */
-  checkBinding(draft: BindingDraft, args: FieldTable): string | undefined
+  checkBinding(draft: BindingDraft, args: FieldTable): BindingFault | undefined
   /** Makes an empty table for an exchange with these arguments, which were checked before. */
   createTable(args: FieldTable): BindingTable
 }
@@ -26,3 +26,6 @@ export interface ExchangeType {
 export function acceptAll(): undefined {
   return undefined
 }
+
+/** Why a binding is refused: RabbitMQ's text, and one for people where that has Erlang's terms. */
+export type BindingFault = string | readonly [text: string, plain: string]

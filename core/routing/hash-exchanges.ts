@@ -3,6 +3,7 @@
 
 import type { FieldTable, FieldValue } from '../../shared/message/value.ts'
 import { fieldOf, textOf } from '../../shared/message/value.ts'
+import { wrongValue } from '../../shared/message/wrong-value.ts'
 import { hashBytes, hashText, mixHash } from '../../shared/placement.ts'
 import type {
   BindingRecord,
@@ -11,7 +12,7 @@ import type {
   RouteTarget,
   TargetSink,
 } from '../../shared/topology/records.ts'
-import type { BindingDraft, ExchangeType } from './exchange-type.ts'
+import type { BindingDraft, BindingFault, ExchangeType } from './exchange-type.ts'
 import { acceptAll } from './exchange-type.ts'
 import { TargetSet } from './target-set.ts'
 
@@ -35,9 +36,12 @@ export const consistentHashExchange: ExchangeType = {
     if (hashPropertyOf(args) !== undefined) return undefined
     return `Unsupported property: ${String(property.value)}`
   },
-  checkBinding(draft: BindingDraft): string | undefined {
+  checkBinding(draft: BindingDraft): BindingFault | undefined {
     const key = draft.routingKey
-    if (!/^[+-]?\d+$/.test(key)) return `The binding key must be an integer: <<"${key}">>`
+    if (!/^[+-]?\d+$/.test(key)) {
+      const plain = wrongValue('the binding key', 'a whole number, which is its weight', key)
+      return [`The binding key must be an integer: <<"${key}">>`, plain]
+    }
     return Number(key) < 1 ? 'The binding key must be greater than 0' : undefined
   },
   createTable: (args: FieldTable): BindingTable => new ConsistentHashTable(args),
@@ -60,11 +64,14 @@ export const randomExchange: ExchangeType = {
 /** x-local-random: chooses any queue of this node. There is only one node, so that is any target. */
 export const localRandomExchange: ExchangeType = {
   checkArguments: acceptAll,
-  checkBinding(draft: BindingDraft): string | undefined {
+  checkBinding(draft: BindingDraft): BindingFault | undefined {
     if (draft.routingKey !== '') return `Non empty binding '${draft.routingKey}' key not permitted`
     if (draft.queueType === undefined) return 'Destination not found'
     if (draft.queueType === 'classic') return undefined
-    return `Queue type rabbit_${draft.queueType}_queue not valid for this exchange type`
+    return [
+      `Queue type rabbit_${draft.queueType}_queue not valid for this exchange type`,
+      'only classic queues can be bound to an exchange of this type',
+    ]
   },
   createTable: (): BindingTable => new RandomTable(),
 }

@@ -4,6 +4,7 @@ import { hashSeed } from '../../shared/bytes/hash-seed.ts'
 import { sameFieldValue } from '../../shared/message/field-equality.ts'
 import type { FieldTable, FieldValue } from '../../shared/message/value.ts'
 import { fieldOf, fieldTypeName } from '../../shared/message/value.ts'
+import { anyOf, wrongArgument } from '../../shared/message/wrong-value.ts'
 import { mapKey } from '../../shared/text-map.ts'
 import type {
   BindingRecord,
@@ -12,7 +13,7 @@ import type {
   RouteTarget,
   TargetSink,
 } from '../../shared/topology/records.ts'
-import type { BindingDraft, ExchangeType } from './exchange-type.ts'
+import type { BindingDraft, BindingFault, ExchangeType } from './exchange-type.ts'
 import { acceptAll } from './exchange-type.ts'
 import { TargetSet } from './target-set.ts'
 
@@ -30,18 +31,15 @@ const MATCH_MODES: readonly string[] = ['all', 'any', 'all-with-x', 'any-with-x'
  */
 export const headersExchange: ExchangeType = {
   checkArguments: acceptAll,
-  checkBinding(draft: BindingDraft): string | undefined {
+  checkBinding(draft: BindingDraft): BindingFault | undefined {
     const mode = fieldOf(draft.arguments, MATCH_KEY)
     if (mode === undefined) return undefined
-    if (mode.type !== 'S') {
-      const type = fieldTypeName(mode.type)
-      return `Invalid x-match field type ${type} (value ${printed(mode)}); expected longstr`
-    }
-    if (MATCH_MODES.includes(String(mode.value))) return undefined
-    return (
-      `Invalid x-match field value ${printed(mode)}; ` +
-      'expected all, any, all-with-x, or any-with-x'
-    )
+    if (mode.type === 'S' && MATCH_MODES.includes(String(mode.value))) return undefined
+    const text =
+      mode.type === 'S'
+        ? `Invalid x-match field value ${printed(mode)}; expected all, any, all-with-x, or any-with-x`
+        : `Invalid x-match field type ${fieldTypeName(mode.type)} (value ${printed(mode)}); expected longstr`
+    return [text, wrongArgument(MATCH_KEY, anyOf(MATCH_MODES), mode)]
   },
   createTable: (): BindingTable => new HeadersTable(),
 }

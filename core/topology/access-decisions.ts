@@ -1,6 +1,6 @@
 // What operators decide about users, vhosts and permissions.
 
-import type { CommandOf } from '../../shared/bus/commands.ts'
+import type { CommandOf, VhostPermissions } from '../../shared/bus/commands.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import type { UserPasswords } from '../../shared/topology/passwords.ts'
 import {
@@ -87,8 +87,20 @@ export function deleteVhost(context: RegistryContext, op: CommandOf<'deleteVhost
   return decided([{ change: 'vhostDeleted', id: vhost.id }])
 }
 
-/** Adds a user, or replaces the password and tags of an existing one, whose permissions stay. */
+/** Adds a user, or replaces the password and tags of an existing one, whose other permissions stay. */
 export function addUser(context: RegistryContext, op: CommandOf<'addUser'>): Decision {
+  const user = setLogin(context, op)
+  if (user.kind !== 'decided') return user
+  const changes = [...user.changes]
+  for (const permissions of op.permissions ?? []) {
+    const granted = grant(context, op.name, permissions)
+    if (granted.kind !== 'decided') return granted
+    changes.push(...granted.changes)
+  }
+  return decided(changes)
+}
+
+function setLogin(context: RegistryContext, op: CommandOf<'addUser'>): Decision {
   if (op.name === '') return refused(preconditionFailed('a user needs a name'))
   if (op.password === '') return refused(preconditionFailed('a password may not be blank'))
   const algorithm = op.hashingAlgorithm ?? context.settings.hashingAlgorithm
@@ -179,11 +191,15 @@ export function setPermissions(
   context: RegistryContext,
   op: CommandOf<'setPermissions'>,
 ): Decision {
-  const missing = checkUserAndVhost(context, op)
-  if (missing !== undefined) return refused(missing)
-  const problem = checkPermissionPatterns(op)
+  if (!context.topology.users.has(op.user)) return refused(noSuch('user', op.user))
+  return grant(context, op.user, op)
+}
+
+function grant(context: RegistryContext, user: string, permissions: VhostPermissions): Decision {
+  const { vhost, configure, write, read } = permissions
+  if (!context.topology.vhosts.has(vhost)) return refused(noSuch('vhost', vhost))
+  const problem = checkPermissionPatterns(permissions)
   if (problem !== undefined) return refused(preconditionFailed(problem))
-  const { user, vhost, configure, write, read } = op
   return decided([{ change: 'permissionsSet', user, vhost, configure, write, read }])
 }
 

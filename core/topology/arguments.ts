@@ -3,11 +3,12 @@
 
 import { fitsShortstr } from '../../shared/bytes/utf8.ts'
 import type { Refusal } from '../../shared/errors.ts'
-import { resourceText } from '../../shared/errors.ts'
+import { explanationOf, resourceText } from '../../shared/errors.ts'
 import { expiryMsMax } from '../../shared/message/expiration.ts'
 import { sameFieldValue } from '../../shared/message/field-equality.ts'
 import type { FieldTable, FieldType, FieldValue } from '../../shared/message/value.ts'
 import { fieldOf, fieldTypeName, integerOf, textOf } from '../../shared/message/value.ts'
+import { anyOf, wrongArgument } from '../../shared/message/wrong-value.ts'
 import type { QueueTypeName } from '../../shared/queue-settings.ts'
 import { preconditionFailed } from './refusals.ts'
 
@@ -31,8 +32,7 @@ export function checkQueueTypeArgument(
   const value = fieldOf(args, 'x-queue-type')
   // An empty value means the default type.
   if (value === undefined || value.value === '') return undefined
-  const reason = checkQueueType(value)
-  return reason === undefined ? undefined : invalidArgument('x-queue-type', name, vhost, reason)
+  return checkArgument(queueTypeRule, value, args, name, vhost)
 }
 
 /** Checks the arguments of a new queue. Returns the error 406, or undefined. */
@@ -89,7 +89,11 @@ export function checkSameArgument(
     if (sameFieldValue(have, got)) return undefined
     return inequivalent(resource, key, `'${printed(got)}'`, `'${printed(have)}'`)
   }
-  return inequivalent(resource, key, describe(got), describe(have))
+  const untyped = (value?: FieldValue): string => (value ? `'${printed(value)}'` : 'none')
+  return {
+    ...inequivalent(resource, key, describe(got), describe(have)),
+    plain: explanationOf(inequivalent(resource, key, untyped(got), untyped(have))),
+  }
 }
 
 /** The error 406 for a declaration that differs from the existing queue or exchange. */
@@ -106,11 +110,17 @@ export function inequivalent(
 
 type Check = (value: FieldValue, args: FieldTable) => string | undefined
 
-interface ArgumentRule {
-  readonly name: string
-  readonly types: readonly QueueTypeName[]
+/** The values that an argument can have. */
+interface Values {
   /** Returns the reason why a value is refused; undefined: it is valid. */
   readonly check: Check
+  /** Names them for people, after "has to be". */
+  readonly wanted: string
+}
+
+interface ArgumentRule extends Values {
+  readonly name: string
+  readonly types: readonly QueueTypeName[]
 }
 
 const classic: readonly QueueTypeName[] = ['classic']
@@ -123,87 +133,119 @@ const SEGMENT_BYTES_MAX = 3_000_000_000
 const FILTER_BYTES_MIN = 16
 const FILTER_BYTES_MAX = 255
 
+const integer: Values = { check: checkInteger, wanted: 'a whole number' }
+const count: Values = { check: checkCount, wanted: 'a whole number, 0 or more' }
+const positive: Values = { check: checkPositive, wanted: 'a whole number, 1 or more' }
+const positiveOrText: Values = { ...positive, check: checkPositiveText }
+const bool: Values = { check: checkBool, wanted: 'true or false' }
+const text: Values = { check: checkText, wanted: 'a text' }
+const anything: Values = { check: () => undefined, wanted: 'anything' }
+
+const queueTypeRule: ArgumentRule = {
+  name: 'x-queue-type',
+  types: queueTypes,
+  check: checkQueueType,
+  wanted: anyOf(queueTypes),
+}
+
 const queueArguments: readonly ArgumentRule[] = [
-  { name: 'x-queue-type', types: queueTypes, check: checkQueueType },
+  queueTypeRule,
   {
     name: 'x-expires',
     types: notStream,
     check: (value) => checkPositive(value) ?? checkExpiry(value),
+    wanted: 'a whole number of milliseconds, from 1 up to ten years',
   },
   {
     name: 'x-message-ttl',
     types: notStream,
     check: (value) => checkInteger(value) ?? checkExpiry(value),
+    wanted: 'a whole number of milliseconds, from 0 up to ten years',
   },
-  { name: 'x-dead-letter-exchange', types: notStream, check: checkText },
-  { name: 'x-dead-letter-routing-key', types: notStream, check: checkDeadLetterKey },
+  { name: 'x-dead-letter-exchange', types: notStream, ...text },
+  {
+    name: 'x-dead-letter-routing-key',
+    types: notStream,
+    check: checkDeadLetterKey,
+    wanted: 'a text of at most 255 bytes, given together with x-dead-letter-exchange',
+  },
   {
     name: 'x-dead-letter-strategy',
     types: quorum,
-    check: oneOf(['at-most-once', 'at-least-once'], 'invalid_dlx_strategy'),
+    ...oneOf(['at-most-once', 'at-least-once'], 'invalid_dlx_strategy'),
   },
-  { name: 'x-max-length', types: notStream, check: checkCount },
-  { name: 'x-max-length-bytes', types: queueTypes, check: checkCount },
-  { name: 'x-max-in-memory-length', types: quorum, check: checkCount },
-  { name: 'x-max-in-memory-bytes', types: quorum, check: checkCount },
-  { name: 'x-max-priority', types: classic, check: atMost(PRIORITY_MAX, 'max_value_exceeded') },
+  { name: 'x-max-length', types: notStream, ...count },
+  { name: 'x-max-length-bytes', types: queueTypes, ...count },
+  { name: 'x-max-in-memory-length', types: quorum, ...count },
+  { name: 'x-max-in-memory-bytes', types: quorum, ...count },
+  { name: 'x-max-priority', types: classic, ...atMost(PRIORITY_MAX, 'max_value_exceeded') },
   {
     name: 'x-overflow',
     types: notStream,
-    check: oneOf(['drop-head', 'reject-publish', 'reject-publish-dlx'], 'invalid_overflow'),
+    ...oneOf(['drop-head', 'reject-publish', 'reject-publish-dlx'], 'invalid_overflow'),
   },
-  { name: 'x-queue-mode', types: classic, check: named(['default', 'lazy'], 'queue mode') },
-  { name: 'x-queue-version', types: classic, check: checkQueueVersion },
-  { name: 'x-single-active-consumer', types: notStream, check: checkBool },
-  { name: 'x-delivery-limit', types: quorum, check: checkInteger },
-  { name: 'x-quorum-initial-group-size', types: quorum, check: checkPositive },
-  { name: 'x-consumer-timeout', types: queueTypes, check: checkCount },
-  { name: 'x-consumer-disconnected-timeout', types: quorum, check: checkCount },
+  { name: 'x-queue-mode', types: classic, ...named(['default', 'lazy'], 'queue mode') },
+  { name: 'x-queue-version', types: classic, check: checkQueueVersion, wanted: '1 or 2' },
+  { name: 'x-single-active-consumer', types: notStream, ...bool },
+  { name: 'x-delivery-limit', types: quorum, ...integer },
+  { name: 'x-quorum-initial-group-size', types: quorum, ...positive },
+  { name: 'x-consumer-timeout', types: queueTypes, ...count },
+  { name: 'x-consumer-disconnected-timeout', types: quorum, ...count },
   {
     name: 'x-delayed-retry-type',
     types: quorum,
-    check: oneOf(['all', 'failed', 'returned', 'disabled'], 'invalid_delayed_retry_type'),
+    ...oneOf(['all', 'failed', 'returned', 'disabled'], 'invalid_delayed_retry_type'),
   },
-  { name: 'x-delayed-retry-min', types: quorum, check: checkCount },
-  { name: 'x-delayed-retry-max', types: quorum, check: checkCount },
+  { name: 'x-delayed-retry-min', types: quorum, ...count },
+  { name: 'x-delayed-retry-max', types: quorum, ...count },
   {
     name: 'x-queue-leader-locator',
     types: queueTypes,
-    check: oneOf(
+    ...oneOf(
       ['client-local', 'balanced', 'random', 'least-leaders', 'min-masters'],
       'invalid_queue_locator_arg',
     ),
   },
   // This argument is deprecated in RabbitMQ. It has no effect here, since there is only one node.
-  { name: 'x-queue-master-locator', types: classic, check: checkText },
-  { name: 'x-max-age', types: stream, check: checkMaxAge },
+  { name: 'x-queue-master-locator', types: classic, ...text },
+  {
+    name: 'x-max-age',
+    types: stream,
+    check: checkMaxAge,
+    wanted: 'a number with one of the units Y, M, D, h, m and s, such as 7D',
+  },
   {
     name: 'x-stream-max-segment-size-bytes',
     types: stream,
-    check: atMost(SEGMENT_BYTES_MAX, 'value_too_large'),
+    ...atMost(SEGMENT_BYTES_MAX, 'value_too_large'),
   },
-  { name: 'x-stream-filter-size-bytes', types: stream, check: checkFilterSize },
-  { name: 'x-initial-cluster-size', types: stream, check: checkPositive },
+  {
+    name: 'x-stream-filter-size-bytes',
+    types: stream,
+    check: checkFilterSize,
+    wanted: `a whole number from ${FILTER_BYTES_MIN} to ${FILTER_BYTES_MAX}`,
+  },
+  { name: 'x-initial-cluster-size', types: stream, ...positive },
   // RabbitMQ has these arguments only with plugins, or not at all.
-  { name: 'x-max-publish-rate', types: queueTypes, check: checkRate },
-  { name: 'x-message-groups', types: notStream, check: checkText },
-  { name: 'x-message-deduplication', types: notStream, check: checkBool },
-  { name: 'x-cache-size', types: notStream, check: checkPositiveText },
-  { name: 'x-cache-ttl', types: notStream, check: checkPositiveText },
+  { name: 'x-max-publish-rate', types: queueTypes, check: checkRate, wanted: 'a number above 0' },
+  { name: 'x-message-groups', types: notStream, ...text },
+  { name: 'x-message-deduplication', types: notStream, ...bool },
+  { name: 'x-cache-size', types: notStream, ...positiveOrText },
+  { name: 'x-cache-ttl', types: notStream, ...positiveOrText },
   {
     name: 'x-cache-persistence',
     types: notStream,
-    check: oneOf(['disk', 'memory'], 'invalid_cache_persistence'),
+    ...oneOf(['disk', 'memory'], 'invalid_cache_persistence'),
   },
 ]
 
 const consumerArguments: readonly ArgumentRule[] = [
-  { name: 'x-priority', types: notStream, check: checkInteger },
-  { name: 'x-cancel-on-ha-failover', types: queueTypes, check: checkBool },
-  { name: 'x-consumer-timeout', types: queueTypes, check: checkCount },
-  { name: 'x-stream-offset', types: stream, check: () => undefined },
-  { name: 'x-stream-filter', types: stream, check: () => undefined },
-  { name: 'x-stream-match-unfiltered', types: stream, check: checkBool },
+  { name: 'x-priority', types: notStream, ...integer },
+  { name: 'x-cancel-on-ha-failover', types: queueTypes, ...bool },
+  { name: 'x-consumer-timeout', types: queueTypes, ...count },
+  { name: 'x-stream-offset', types: stream, ...anything },
+  { name: 'x-stream-filter', types: stream, ...anything },
+  { name: 'x-stream-match-unfiltered', types: stream, ...bool },
 ]
 
 function checkArguments(
@@ -216,8 +258,8 @@ function checkArguments(
   for (const rule of rules) {
     const value = fieldOf(args, rule.name)
     if (value === undefined || !rule.types.includes(type)) continue
-    const reason = rule.check(value, args)
-    if (reason !== undefined) return invalidArgument(rule.name, name, vhost, reason)
+    const refusal = checkArgument(rule, value, args, name, vhost)
+    if (refusal !== undefined) return refusal
   }
   for (const [key] of args) {
     const rule = rules.find((candidate) => candidate.name === key)
@@ -225,6 +267,7 @@ function checkArguments(
     const resource = resourceText('queue', name, vhost)
     return preconditionFailed(
       `invalid arg '${key}' for ${resource} of queue type ${queueTypeModule(type)}`,
+      `the argument ${key} is for queues of the type ${anyOf(rule.types)}, not ${type}`,
     )
   }
   return undefined
@@ -233,9 +276,18 @@ function checkArguments(
 // Reasons are written as Erlang terms, since RabbitMQ's error texts have them so: {value_negative,-5}, or a
 // sentence in quotes.
 
-function invalidArgument(key: string, name: string, vhost: string, reason: string): Refusal {
+function checkArgument(
+  rule: ArgumentRule,
+  value: FieldValue,
+  args: FieldTable,
+  queue: string,
+  vhost: string,
+): Refusal | undefined {
+  const reason = rule.check(value, args)
+  if (reason === undefined) return undefined
   return preconditionFailed(
-    `invalid arg '${key}' for ${resourceText('queue', name, vhost)}: ${reason}`,
+    `invalid arg '${rule.name}' for ${resourceText('queue', queue, vhost)}: ${reason}`,
+    wrongArgument(rule.name, rule.wanted, value),
   )
 }
 
@@ -276,12 +328,13 @@ function checkExpiry(value: FieldValue): string | undefined {
   return ms > expiryMsMax ? `{value_too_large,${value.value}}` : undefined
 }
 
-function atMost(max: number, reason: string): Check {
-  return (value) => {
+function atMost(max: number, reason: string): Values {
+  const check: Check = (value) => {
     const wrong = checkCount(value)
     if (wrong !== undefined) return wrong
     return Number(value.value) > max ? `{${reason},${value.value}}` : undefined
   }
+  return { check, wanted: `a whole number from 0 to ${max}` }
 }
 
 function checkFilterSize(value: FieldValue): string | undefined {
@@ -307,19 +360,21 @@ function checkDeadLetterKey(value: FieldValue, args: FieldTable): string | undef
   return exchange === undefined ? 'routing_key_but_no_dlx_defined' : undefined
 }
 
-function oneOf(values: readonly string[], reason: string): Check {
-  return (value) => {
+function oneOf(values: readonly string[], reason: string): Values {
+  const check: Check = (value) => {
     if (value.type !== 'S') return unacceptableType(value.type)
     return values.includes(String(value.value)) ? undefined : reason
   }
+  return { check, wanted: anyOf(values) }
 }
 
-function named(values: readonly string[], what: string): Check {
-  return (value) => {
+function named(values: readonly string[], what: string): Values {
+  const check: Check = (value) => {
     if (value.type !== 'S') return unacceptableType(value.type)
     if (values.includes(String(value.value))) return undefined
     return `"unsupported ${what} '${String(value.value)}'"`
   }
+  return { check, wanted: anyOf(values) }
 }
 
 function checkQueueType(value: FieldValue): string | undefined {

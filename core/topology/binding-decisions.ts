@@ -61,7 +61,8 @@ export function bind(
     queueType: target.kind === 'queue' ? target.type : undefined,
   }
   const wrong = exchangeTypeOf(source.type)?.checkBinding(draft, source.arguments)
-  if (wrong !== undefined) return refused(preconditionFailed(wrong))
+  if (typeof wrong === 'string') return refused(preconditionFailed(wrong))
+  if (wrong !== undefined) return refused(preconditionFailed(...wrong))
   const locked = target.kind === 'queue' ? checkExclusive(target, actor.owner) : undefined
   if (locked !== undefined) return refused(locked)
   const change = changeOf('bound', vhost, request)

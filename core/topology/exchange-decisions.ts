@@ -3,6 +3,7 @@
 import { fitsShortstr } from '../../shared/bytes/utf8.ts'
 import { channelRefusal, resourceText } from '../../shared/errors.ts'
 import { fieldOf, fieldTypeName, textOf } from '../../shared/message/value.ts'
+import { wrongArgument } from '../../shared/message/wrong-value.ts'
 import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
 import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
 import type { ExchangeRecord, VhostRecord } from '../../shared/topology/records.ts'
@@ -152,7 +153,10 @@ function checkAlternate(
     const type = fieldTypeName(field.type)
     const resource = resourceText('exchange', name, vhost.name)
     return refused(
-      preconditionFailed(`invalid type '${type}' for arg '${ALTERNATE}' in ${resource}`),
+      preconditionFailed(
+        `invalid type '${type}' for arg '${ALTERNATE}' in ${resource}`,
+        wrongArgument(ALTERNATE, 'the name of an exchange', field),
+      ),
     )
   }
   const users = context.topology.users

@@ -1,16 +1,15 @@
-// Decides operators' commands on policies, runtime parameters and limits. The error texts are those of
-// RabbitMQ.
+// Decides operators' commands on policies, runtime parameters and limits.
 
 import type { CommandOf, CommandReplies, Limits } from '../../shared/bus/commands.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { checkLinkParameter } from '../../shared/links/parameters.ts'
-import { erlangPairs, erlangTerm } from '../../shared/topology/erlang-term.ts'
+import { anyOf, wrongValue } from '../../shared/message/wrong-value.ts'
 import { userLimitNames, vhostLimitNames } from '../../shared/topology/limit-names.ts'
-import { compileSearchPattern } from '../../shared/topology/name-matcher.ts'
 import type { Policy } from '../../shared/topology/policies.ts'
 import { effectiveDefinition } from '../../shared/topology/policy-assignment.ts'
 import type { PolicyDefinition } from '../../shared/topology/policy-keys.ts'
 import { checkPolicyValues, unknownKeys } from '../../shared/topology/policy-keys.ts'
+import { scopeProblems } from '../../shared/topology/policy-scope.ts'
 import type { VhostRecord } from '../../shared/topology/records.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { answered, decided, refused } from './decision.ts'
@@ -20,17 +19,13 @@ import { badRequest, noExchange, noQueue, noSuch } from './refusals.ts'
 type ListName = 'listPolicies' | 'listParameters' | 'listVhostLimits' | 'listUserLimits'
 type ItemOf<K extends ListName> = CommandReplies[K]['items'][number]
 
-const applyToNames = ['all', 'queues', 'classic_queues', 'quorum_queues', 'streams', 'exchanges']
-
 export function setPolicy(context: RegistryContext, op: CommandOf<'setPolicy'>): Decision {
   const vhost = context.topology.vhosts.get(op.vhost)
   if (vhost === undefined) return refused(noSuch('vhost', op.vhost))
   const { name, pattern, definition, priority = 0, applyTo = 'all' } = op
   const operator = op.operator === true
   const problems = [
-    checkPriority(priority),
-    checkPattern(pattern),
-    checkApplyTo(applyTo),
+    ...scopeProblems(pattern, applyTo, priority),
     checkDefinition(definition, operator),
   ].filter((problem) => problem !== undefined)
   if (problems.length > 0) return refused(validationFailed(problems))
@@ -101,7 +96,7 @@ export function setParameter(context: RegistryContext, op: CommandOf<'setParamet
   }
   if (component === 'vhost-limits') {
     if (!isObject(value))
-      return refused(validationFailed([`${name} not a list ${erlangTerm(value)}`]))
+      return refused(validationFailed([wrongValue('the value', 'an object with limits', value)]))
     return setVhostLimits(context, {
       op: 'setVhostLimits',
       vhost: op.vhost,
@@ -191,7 +186,7 @@ export function setVhostLimits(
 ): Decision {
   const vhost = context.topology.vhosts.get(op.vhost)
   if (vhost === undefined) return refused(noSuch('vhost', op.vhost))
-  const problem = checkLimits(op.limits, vhostLimitNames, 'limits')
+  const problem = checkLimits(op.limits, vhostLimitNames)
   if (problem !== undefined) return refused(validationFailed([problem]))
   const limits = mergedLimits(op.replace ? {} : vhost.limits, op.limits)
   return decided([{ change: 'vhostLimitsSet', vhost: vhost.id, limits }])
@@ -200,7 +195,7 @@ export function setVhostLimits(
 export function setUserLimits(context: RegistryContext, op: CommandOf<'setUserLimits'>): Decision {
   const user = context.topology.users.get(op.user)
   if (user === undefined) return refused(noSuch('user', op.user))
-  const problem = checkLimits(op.limits, userLimitNames, 'user-limits')
+  const problem = checkLimits(op.limits, userLimitNames)
   if (problem !== undefined) return refused(badRequest(problem))
   const limits = mergedLimits(op.replace ? {} : user.limits, op.limits)
   return decided([{ change: 'userLimitsSet', user: user.name, limits }])
@@ -229,43 +224,16 @@ export function listUserLimits(
   return answered({ items })
 }
 
-function checkPriority(value: unknown): string | undefined {
-  if (typeof value === 'number') return undefined
-  return `priority should be a number, actually was ${erlangTerm(value)}`
-}
-
-function checkPattern(value: unknown): string | undefined {
-  if (typeof value !== 'string') return `pattern should be a binary but was ${erlangTerm(value)}`
-  const compiled = compileSearchPattern(value)
-  if (!('problem' in compiled)) return undefined
-  return `pattern should be regular expression but is invalid: ${compiled.problem}`
-}
-
-function checkApplyTo(value: unknown): string | undefined {
-  if (typeof value === 'string' && applyToNames.includes(value)) return undefined
-  // RabbitMQ's text has two spaces there, too.
-  return (
-    `apply-to '${typeof value === 'object' ? erlangTerm(value) : value}' unrecognised; should be one of: 'queues', 'classic_queues',  ` +
-    "'quorum_queues', 'streams', 'exchanges', or 'all'"
-  )
-}
-
 function checkDefinition(value: unknown, operator: boolean): string | undefined {
-  if (!isObject(value)) {
-    const validator = operator ? 'operator_policy_validator' : 'policy_validator'
-    return (
-      `parse error while reading policy definition: ${erlangTerm(value)}. ` +
-      `Validator: ${validator}.`
-    )
-  }
+  if (!isObject(value)) return wrongValue('the definition', 'an object with settings', value)
   const definition = value as PolicyDefinition
-  if (Object.keys(definition).length === 0) return 'no policy provided'
+  if (Object.keys(definition).length === 0)
+    return 'the definition is empty: it needs at least one setting'
   const unknown = unknownKeys(definition, operator)
   const known = Object.entries(definition).filter(([name]) => !unknown.includes(name))
   const wrong = checkPolicyValues(Object.fromEntries(known))
   if (wrong !== undefined || unknown.length === 0) return wrong
-  const pairs = unknown.map((name) => [name, definition[name]] as const)
-  return `${erlangPairs(pairs)} are not recognised policy settings`
+  return `${operator ? 'operator policies' : 'policies'} have no setting ${anyOf(unknown)}`
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
@@ -275,16 +243,17 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
 function checkLimits(
   limits: Readonly<Record<string, unknown>>,
   names: readonly string[],
-  what: string,
 ): string | undefined {
   for (const name of names) {
     const value = limits[name]
     if (value === undefined) continue
-    const fits = name === 'max-publish-rate' ? Number.isFinite(value) : Number.isSafeInteger(value)
-    if (!fits) return `${name} should be a number, actually was ${erlangTerm(value)}`
+    const isRate = name === 'max-publish-rate'
+    if (!(isRate ? Number.isFinite(value) : Number.isSafeInteger(value)))
+      return wrongValue(`the limit ${name}`, isRate ? 'a number' : 'a whole number', value)
   }
-  const unknown = Object.entries(limits).filter(([name]) => !names.includes(name))
-  return unknown.length === 0 ? undefined : `Unrecognised terms ${erlangPairs(unknown)} in ${what}`
+  const unknown = Object.keys(limits).filter((name) => !names.includes(name))
+  if (unknown.length === 0) return undefined
+  return `there is no limit ${anyOf(unknown)}: choose ${anyOf(names)}`
 }
 
 /** Adds the new limits to those before. A negative value removes a limit, and an empty object removes all. */

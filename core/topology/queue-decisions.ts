@@ -5,6 +5,7 @@ import type { Refusal } from '../../shared/errors.ts'
 import { channelRefusal, connectionRefusal, resourceText } from '../../shared/errors.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import { fieldOf, fieldTypeName, textOf } from '../../shared/message/value.ts'
+import { wrongArgument } from '../../shared/message/wrong-value.ts'
 import type { QueueTypeName } from '../../shared/queue-settings.ts'
 import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
 import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
@@ -175,7 +176,10 @@ function serverName(
   const type = effectiveType(context, vhost, op)
   if (type === 'classic')
     return op.serverName ?? generatedName('amq.gen', context.settings.randomBytes)
-  return preconditionFailed(`Cannot declare a server-named queue for type ${queueTypeModule(type)}`)
+  return preconditionFailed(
+    `Cannot declare a server-named queue for type ${queueTypeModule(type)}`,
+    `a queue of the type ${type} needs a name`,
+  )
 }
 
 function compareQueue(
@@ -284,6 +288,7 @@ function checkDeadLetterAccess(
     const resource = resourceText('queue', name, vhost.name)
     return preconditionFailed(
       `invalid type '${fieldTypeName(field.type)}' for arg '${DEAD_LETTER_EXCHANGE}' in ${resource}`,
+      wrongArgument(DEAD_LETTER_EXCHANGE, 'the name of an exchange', field),
     )
   }
   const users = context.topology.users
@@ -312,7 +317,8 @@ function checkFlags(
           : 'non-durable'
     const explanation = `invalid property '${wrong}' for ${resourceText('queue', name, vhost.name)}`
     if (wrong !== undefined) {
-      return channelRefusal('notSupported', 'PRECONDITION_FAILED', explanation)
+      const plain = `a queue of the type ${type} has to be durable, and neither exclusive nor auto-delete`
+      return { ...channelRefusal('notSupported', 'PRECONDITION_FAILED', explanation), plain }
     }
   }
   const transient = !op.durable && !op.exclusive

@@ -87,7 +87,13 @@ export function noTrace(name: string): Refusal {
 
 /** An operator has to take the protection away first. */
 export function protectedVhost(name: string): Refusal {
-  const text = `Refusing to delete virtual host '${name}' because it is protected from deletion`
+  return conditionFailed(
+    `Refusing to delete virtual host '${name}' because it is protected from deletion`,
+  )
+}
+
+/** Refuses an operator's command with HTTP's 412, since something is not as it has to be. */
+export function conditionFailed(text: string): Refusal {
   return { scope: 'channel', code: 412, reason: 'precondition', text }
 }
 
@@ -101,9 +107,10 @@ export function limitReached(explanation: string): Refusal {
   return channelRefusal('limit', 'PRECONDITION_FAILED', explanation)
 }
 
-/** Refuses (406) a declaration or binding as it was asked for. */
-export function preconditionFailed(explanation: string): Refusal {
-  return channelRefusal('precondition', 'PRECONDITION_FAILED', explanation)
+/** Refuses (406) a declaration or binding as it was asked for. `plain` is that of `Refusal`. */
+export function preconditionFailed(explanation: string, plain?: string): Refusal {
+  const refusal = channelRefusal('precondition', 'PRECONDITION_FAILED', explanation)
+  return plain === undefined ? refusal : { ...refusal, plain }
 }
 
 export function systemExchangeRefusal(name: string, vhost: string): Refusal {

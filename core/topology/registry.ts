@@ -21,6 +21,7 @@ import {
   traceVhost,
 } from './access-decisions.ts'
 import { bind, unbind } from './binding-decisions.ts'
+import { checkAdministratorStays, checkExpectation } from './conditions.ts'
 import type { Decision, QueueStats, RegistryContext, RegistrySettings } from './decision.ts'
 import { refused } from './decision.ts'
 import { declareExchange, deleteExchange } from './exchange-decisions.ts'
@@ -83,8 +84,13 @@ export class Registry {
   ): Decision<RegistryReplies[K]> {
     const name: K = op.op
     this.#idsTaken = 0
+    const unexpected = checkExpectation(this.#context.topology, op)
+    if (unexpected !== undefined) return refused(unexpected)
     const decision = decisions[name](this.#context, op, { actor, stats })
-    return this.#idsTaken > this.#context.topology.idsLeft ? refused(outOfIds) : decision
+    if (this.#idsTaken > this.#context.topology.idsLeft) return refused(outOfIds)
+    if (decision.kind !== 'decided') return decision
+    const lockout = checkAdministratorStays(this.#context, op, decision.changes)
+    return lockout === undefined ? decision : refused(lockout)
   }
 
   /**

@@ -33,7 +33,7 @@ const includedBy: Readonly<Record<Access, readonly string[]>> = {
 
 const refusals: Readonly<Record<Access, string>> = {
   management: 'Not management user',
-  policymaker: 'User not authorised to access object',
+  policymaker: 'this needs the tag policymaker or administrator',
   monitoring: 'Not monitor user',
   administrator: 'Not administrator user',
 }

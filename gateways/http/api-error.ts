@@ -1,7 +1,8 @@
 // Errors that a request is answered with, in the form that RabbitMQ's have.
 
 import type { PeerError, Refusal } from '../../shared/errors.ts'
-import { explanationOf, ReplyCode } from '../../shared/errors.ts'
+import { plainTextOf, ReplyCode } from '../../shared/errors.ts'
+import { wrongValue } from '../../shared/message/wrong-value.ts'
 
 /** What the field `reason` of an answer has: a text, or the parts of one of RabbitMQ's error terms. */
 export type ErrorReason = string | readonly string[]
@@ -36,6 +37,16 @@ export function badRequest(reason: ErrorReason): ApiError {
   return new ApiError(400, 'bad_request', reason)
 }
 
+/** A field of the body or the query has another value than it may. `wanted` follows "has to be". */
+export function wrongField(name: string, wanted: string, value: unknown): ApiError {
+  return badRequest(wrongValue(`the field ${name}`, wanted, value))
+}
+
+/** What the path of a PUT or POST is in, or about, is not there. */
+export function noSuch(kind: 'virtual host' | 'queue' | 'exchange', name: unknown): ApiError {
+  return notFound(`there is no ${kind} '${name}'`)
+}
+
 /** There is nothing under the path of the request; `reason` names what else is missing. */
 export function notFound(reason?: string): ApiError {
   if (reason !== undefined) return new ApiError(404, 'not_found', reason)
@@ -58,30 +69,24 @@ export function clientGone(): ApiError {
 
 /** What a shard has refused to declare, delete or change. */
 export function refusedError(refusal: Refusal): ApiError {
-  const { code, reason, text } = refusal
+  const { code, reason } = refusal
+  const text = plainTextOf(refusal)
   if (reason === 'diskFull' || reason === 'unavailable')
-    return new ApiError(503, 'service_unavailable', explanationOf(refusal))
-  if (reason === 'noVhost' || code === ReplyCode.NOT_FOUND) {
-    return new ApiError(404, 'not_found', explanationOf(refusal))
-  }
-  if (code === ReplyCode.ACCESS_REFUSED || code === ReplyCode.NOT_ALLOWED) {
-    return notAuthorised('Access refused.')
-  }
-  if (code === 412) return new ApiError(412, 'precondition_failed', text)
-  // What is refused to operators has no name of AMQP in front.
-  return badRequest(code === 400 ? text : explanationOf(refusal))
+    return new ApiError(503, 'service_unavailable', text)
+  if (reason === 'noVhost' || code === ReplyCode.NOT_FOUND) return notFound(text)
+  if (code === ReplyCode.ACCESS_REFUSED || code === ReplyCode.NOT_ALLOWED)
+    return notAuthorised(text)
+  return code === 412 ? new ApiError(412, 'precondition_failed', text) : badRequest(text)
 }
 
 /** What ends a channel that reads messages. */
 export function refusedRead(error: PeerError): ApiError {
-  const { code, text } = error
-  if (code === ReplyCode.NOT_FOUND) return new ApiError(404, 'not_found', text)
-  if (code === ReplyCode.ACCESS_REFUSED) return notAuthorised(text)
+  if (error.code === ReplyCode.NOT_FOUND) return notFound(plainTextOf(error))
+  if (error.code === ReplyCode.ACCESS_REFUSED) return notAuthorised(plainTextOf(error))
   return refusedPublish(error)
 }
 
 /** What ends a channel that publishes. */
 export function refusedPublish(error: PeerError): ApiError {
-  const { code, scope, text } = error
-  return badRequest(`${code} ${scope === 'connection' ? explanationOf(error) : text}`)
+  return badRequest(plainTextOf(error))
 }

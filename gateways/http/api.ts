@@ -16,7 +16,7 @@ import type { Topology } from '../../shared/topology/topology.ts'
 import type { HttpHost } from '../host/http-app.ts'
 import type { Access, ApiUser } from './access.ts'
 import { hasAccess, readsVhost, visibleVhost, visibleVhosts } from './access.ts'
-import { notAuthorised, notFound, refusedError } from './api-error.ts'
+import { noSuch, notAuthorised, notFound, refusedError } from './api-error.ts'
 import { BusSession } from './bus-session.ts'
 import type { Catalog } from './catalog.ts'
 import { ClientHistories } from './clients/client-histories.ts'
@@ -176,10 +176,13 @@ export class Api {
   openVhostOf(request: FastifyRequest): VhostRecord {
     const vhost = this.topology.vhosts.get(vhostNameIn(request) as string)
     if (vhost === undefined) {
-      throw notFound(['PUT', 'POST'].includes(request.method) ? 'vhost_not_found' : undefined)
+      const isChange = ['PUT', 'POST'].includes(request.method)
+      throw isChange ? noSuch('virtual host', vhostNameIn(request)) : notFound()
     }
     if (!readsVhost(this.topology, request.user, vhost.name)) {
-      throw notAuthorised('User not authorised to access virtual host')
+      throw notAuthorised(
+        `user '${request.user.name}' has no permissions in the virtual host '${vhost.name}'`,
+      )
     }
     return vhost
   }

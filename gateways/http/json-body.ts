@@ -1,8 +1,9 @@
-// Reads a body as JSON. Refusals have RabbitMQ's texts.
+// Reads a body as JSON.
 
 import { hasLoneSurrogate } from '../../shared/bytes/utf8.ts'
 import { parseWithBigints } from '../../shared/exact-json.ts'
 import { checkFieldNames, longNameProblem } from '../../shared/json-limits.ts'
+import { wrongValue } from '../../shared/message/wrong-value.ts'
 import { hashedLengthMax } from '../../shared/text-map.ts'
 import { badRequest } from './api-error.ts'
 import type { Json } from './lists/list.ts'
@@ -19,8 +20,8 @@ export function readJsonBody(text: string): Json {
   let body: unknown
   try {
     body = parse(text)
-  } catch {
-    throw badRequest('not_json')
+  } catch (error) {
+    throw badRequest(`the body is not JSON: ${(error as Error).message.toWellFormed()}`)
   }
   if (body === null) return {}
   if (typeof body === 'string') {
@@ -28,13 +29,15 @@ export function readJsonBody(text: string): Json {
       'invalid payload: the request body JSON-decoded to a string. Is the input doubly-JSON-encoded?',
     )
   }
-  if (typeof body !== 'object' || Array.isArray(body)) throw badRequest('not_json')
+  if (typeof body !== 'object' || Array.isArray(body))
+    throw badRequest(wrongValue('the body', 'a JSON object', body))
   checkTexts(body)
   return body as Json
 }
 
 function checkTexts(value: unknown): void {
-  if (typeof value === 'string' && hasLoneSurrogate(value)) throw badRequest('not_json')
+  if (typeof value === 'string' && hasLoneSurrogate(value))
+    throw badRequest('a text in the body has half of a surrogate pair, which is no Unicode')
   if (typeof value !== 'object' || value === null) return
   // JavaScript cannot turn such an object into a text, so any error message that quotes it would throw.
   if (Object.hasOwn(value, 'toString')) throw badRequest('no field may have the name toString')

@@ -10,23 +10,22 @@ import type { QueueSettings, QueueTypeName } from '../queue-settings.ts'
 import type { NamedPassword, StoredPassword } from '../topology/passwords.ts'
 import type { SameIds } from '../topology/same-ids.ts'
 import type { Answered, Done } from './answered.ts'
+import type { CommandConditions } from './command-conditions.ts'
 import type { QueueTrouble } from './queue-trouble.ts'
 import type { RouteCommand, RouteReplies } from './route-commands.ts'
 import type { TraceCommand, TraceReplies } from './trace-commands.ts'
 
 /** What a command asks. `undefined` is as good as a field that is missing. */
 export type OperatorCommand =
-  | VhostCommand
-  | UserCommand
-  | PolicyCommand
-  | ParameterCommand
-  | LimitCommand
+  | (SettingCommand & CommandConditions)
   | DeclarationCommand
   | QueueCommand
   | DelayedMessageCommand
   | ClientCommand
   | RouteCommand
   | TraceCommand
+
+type SettingCommand = VhostCommand | UserCommand | PolicyCommand | ParameterCommand | LimitCommand
 
 export type VhostCommand =
   | {
@@ -59,6 +58,8 @@ export type UserCommand =
       /** Undefined: they stay. */
       readonly additionalPasswords?: readonly NamedPassword[] | undefined
       readonly tags: readonly string[]
+      /** They are set in the same step: if one is refused, nothing changes. */
+      readonly permissions?: readonly VhostPermissions[] | undefined
     }
   /** Adds or replaces the additional password `name` of a user, or without `password` deletes it. */
   | {
@@ -70,15 +71,7 @@ export type UserCommand =
   | { readonly op: 'changePassword'; readonly name: string; readonly password: string }
   | { readonly op: 'setUserTags'; readonly name: string; readonly tags: readonly string[] }
   | { readonly op: 'deleteUser'; readonly name: string }
-  | {
-      /** Patterns are regular expressions for names. */
-      readonly op: 'setPermissions'
-      readonly user: string
-      readonly vhost: string
-      readonly configure: string
-      readonly write: string
-      readonly read: string
-    }
+  | ({ readonly op: 'setPermissions'; readonly user: string } & VhostPermissions)
   | { readonly op: 'clearPermissions'; readonly user: string; readonly vhost: string }
   | {
       /** Patterns are regular expressions for routing keys. */
@@ -96,6 +89,14 @@ export type UserCommand =
       readonly vhost: string
       readonly exchange?: string | undefined
     }
+
+/** Patterns are regular expressions for names. */
+export interface VhostPermissions {
+  readonly vhost: string
+  readonly configure: string
+  readonly write: string
+  readonly read: string
+}
 
 /** What a policy holds for. */
 export type ApplyTo =

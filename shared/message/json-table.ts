@@ -74,7 +74,8 @@ function fieldFromJson(value: unknown, nulls: Nulls, depth: number): FieldValue 
       ? { type: 'l', value }
       : fieldFromNumber(Number(value))
   if (value === null || value === undefined) {
-    if (nulls === 'refused') throw new JsonTableError('null_not_allowed')
+    if (nulls === 'refused')
+      throw new JsonTableError('no argument or header may be null: leave it out')
     return { type: 'V', value: null }
   }
   if (depth >= FIELD_DEPTH_MAX) {

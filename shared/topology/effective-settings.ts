@@ -35,7 +35,9 @@ export function queueSettings(
   const rejects =
     overflow === 'reject-publish' || (overflow === 'reject-publish-dlx' && type !== 'quorum')
   const atLeastOnce = text('dead-letter-strategy', 'policy') === 'at-least-once'
-  const deadLetterExchange = text('dead-letter-exchange', 'argument')
+  const named = text('dead-letter-exchange', 'argument')
+  // The API and permissions call the default exchange so, and no other exchange can have that name.
+  const deadLetterExchange = named === 'amq.default' ? '' : named
   const deliveryLimit = number('delivery-limit', 'limit')
   return {
     type,

@@ -22,6 +22,11 @@ export interface Policy {
 /** What a policy can apply to. */
 type Kind = QueueTypeName | 'exchange'
 
+/** `unsuited`: the policy has a setting that queues of this type do not support. */
+export type PolicyOutcome =
+  | { readonly outcome: 'applies' | 'unsuited' }
+  | { readonly outcome: 'outranked'; readonly by: Policy }
+
 interface Compiled {
   readonly policy: Policy
   readonly matcher: NameMatcher
@@ -175,11 +180,29 @@ export class PolicySet {
     return this.#first(name, kindBits.exchange)
   }
 
-  #first(name: string, kind: number): Policy | undefined {
+  /**
+   * Tells what would come of `policy` for a queue or exchange, if it were set in place of the one with its name.
+   * Undefined: its pattern or `applyTo` leaves that out. The pattern was checked before.
+   */
+  outcomesOf(policy: Policy): (name: string, kind: Kind) => PolicyOutcome | undefined {
+    const matcher = compilePattern(policy.pattern)
+    const meant = kindsOf({ ...policy, definition: {} })
+    const suited = kindsOf(policy)
+    return (name, kind) => {
+      const bit = kindBits[kind]
+      if ((meant & bit) === 0 || 'problem' in matcher || !matcher.test(name)) return undefined
+      if ((suited & bit) === 0) return { outcome: 'unsuited' }
+      const rival = this.#first(name, bit, policy.name)
+      const isOutranked = rival !== undefined && comesBefore(rival, policy)
+      return isOutranked ? { outcome: 'outranked', by: rival } : { outcome: 'applies' }
+    }
+  }
+
+  #first(name: string, kind: number, except?: string): Policy | undefined {
     let first: Policy | undefined
     for (const sorted of this.#byPrefix.valuesAlong(name)) {
       for (const { policy, matcher, kinds } of sorted) {
-        if ((kinds & kind) === 0 || !matcher.test(name)) continue
+        if ((kinds & kind) === 0 || policy.name === except || !matcher.test(name)) continue
         if (first === undefined || comesBefore(policy, first)) first = policy
         break
       }

@@ -1,10 +1,10 @@
 // The keys that a policy can set. A table says for each key which values are valid, whether operator
-// policies can set it too, and which value holds if both do. All of this, with the error texts, is as in
-// RabbitMQ 4.0.5. Values are JSON.
+// policies can set it too, and which value holds if both do. All of this is as in RabbitMQ 4.0.5.
+// Values are JSON.
 
 import { fitsShortstr } from '../bytes/utf8.ts'
+import { anyOf, wrongValue } from '../message/wrong-value.ts'
 import type { QueueTypeName } from '../queue-settings.ts'
-import { erlangTerm } from './erlang-term.ts'
 
 /** The values that a policy sets, by key. */
 export type PolicyDefinition = Readonly<Record<string, unknown>>
@@ -15,10 +15,14 @@ export type PolicyDefinition = Readonly<Record<string, unknown>>
  */
 type Merge = 'least' | 'limit' | 'greatest' | 'operator'
 
-interface PolicyKey {
+/** The values that a key can have. */
+interface Values {
   readonly valid: (value: unknown) => boolean
-  /** Names a valid value in the error text `-1 is not <noun>`. */
-  readonly noun: string
+  /** Names them in errors, after "has to be". */
+  readonly wanted: string
+}
+
+interface PolicyKey extends Values {
   /** Undefined: operator policies can't set the key. */
   readonly merge: Merge | undefined
 }
@@ -30,53 +34,65 @@ const leaderLocators = ['client-local', 'balanced', 'random', 'least-leaders', '
 const masterLocators = ['client-local', 'random', 'min-masters']
 const retryTypes = ['all', 'failed', 'returned', 'disabled']
 
+const text: Values = { valid: (value) => typeof value === 'string', wanted: 'a text' }
+const bool: Values = { valid: (value) => typeof value === 'boolean', wanted: 'true or false' }
+const integer: Values = { valid: Number.isSafeInteger, wanted: 'a whole number' }
+const count = wholeNumber(0)
+const positive = wholeNumber(1)
+const version = wholeNumber(1, 2)
+const filterSize = wholeNumber(16, 255)
+const segmentSize = wholeNumber(0, 3_000_000_000)
+const routingKey: Values = {
+  valid: (value) => typeof value === 'string' && fitsShortstr(value),
+  wanted: 'a text of at most 255 bytes',
+}
+/** Messages a second. With 0.1, there is one message every 10 seconds. */
+const rate: Values = {
+  valid: (value) => typeof value === 'number' && Number.isFinite(value) && value > 0,
+  wanted: 'a number above 0',
+}
+const age: Values = {
+  valid: (value) => typeof value === 'string' && /^0*[1-9]\d*[YMDhms]$/.test(value),
+  wanted: 'a number with one of the units Y, M, D, h, m and s, such as 7D',
+}
+
 const keys: Readonly<Record<string, PolicyKey>> = {
-  'alternate-exchange': key(isText, 'a valid alternate exchange name'),
-  'consumer-disconnected-timeout': key(isCount, 'a valid consumer disconnected timeout'),
-  'consumer-timeout': key(isCount, 'a valid consumer timeout', 'least'),
-  'dead-letter-exchange': key(isText, 'a valid dead letter exchange name'),
-  'dead-letter-routing-key': key(
-    (value) => typeof value === 'string' && fitsShortstr(value),
-    'a valid dead letter routing key',
-  ),
-  'dead-letter-strategy': key(
-    oneOf(['at-most-once', 'at-least-once']),
-    'a valid dead letter strategy',
-  ),
-  'delayed-retry-max': key(isCount, 'a valid delayed retry maximum', 'least'),
-  'delayed-retry-min': key(isCount, 'a valid delayed retry minimum', 'greatest'),
-  'delayed-retry-type': key(oneOf(retryTypes), 'a valid delayed retry type', 'operator'),
-  'delivery-limit': key(Number.isSafeInteger, 'a valid delivery limit', 'limit'),
-  expires: key(isPositive, 'a valid queue expiry', 'least'),
-  'federation-upstream': key(isText, 'a valid federation upstream name'),
-  'federation-upstream-pattern': key(isText, 'a valid federation upstream pattern name'),
-  'federation-upstream-set': key(isText, 'a valid federation upstream set name'),
-  'initial-cluster-size': key(isCount, 'a valid cluster size'),
-  'max-age': key(isAge, 'a valid max age'),
-  'max-in-memory-bytes': key(isCount, 'a valid maximum memory in bytes', 'least'),
-  'max-in-memory-length': key(isCount, 'a valid maximum memory in bytes', 'least'),
-  'max-length': key(isCount, 'a valid maximum length', 'least'),
-  'max-length-bytes': key(isCount, 'a valid maximum length in bytes', 'least'),
-  'message-ttl': key(isCount, 'a valid message TTL', 'least'),
-  overflow: key(
-    oneOf(['drop-head', 'reject-publish', 'reject-publish-dlx']),
-    'a valid overflow value',
-    'operator',
-  ),
-  'queue-leader-locator': key(oneOf(leaderLocators), 'a valid queue leader locator value'),
-  'queue-master-locator': key(oneOf(masterLocators), 'a valid master locator', 'operator'),
-  'queue-mode': key(oneOf(['default', 'lazy']), 'a valid queue-mode value'),
-  'queue-version': key(isVersion, 'a valid queue-version value', 'operator'),
-  'stream-filter-size-bytes': key(isFilterSize, 'a valid filter size. Valid range is 16-255'),
-  'stream-max-segment-size-bytes': key(isSegmentSize, 'a valid segment size'),
-  'target-group-size': key(isPositive, 'a valid qq target count value', 'greatest'),
+  'alternate-exchange': key(text),
+  'consumer-disconnected-timeout': key(count),
+  'consumer-timeout': key(count, 'least'),
+  'dead-letter-exchange': key(text),
+  'dead-letter-routing-key': key(routingKey),
+  'dead-letter-strategy': key(oneOf(['at-most-once', 'at-least-once'])),
+  'delayed-retry-max': key(count, 'least'),
+  'delayed-retry-min': key(count, 'greatest'),
+  'delayed-retry-type': key(oneOf(retryTypes), 'operator'),
+  'delivery-limit': key(integer, 'limit'),
+  expires: key(positive, 'least'),
+  'federation-upstream': key(text),
+  'federation-upstream-pattern': key(text),
+  'federation-upstream-set': key(text),
+  'initial-cluster-size': key(count),
+  'max-age': key(age),
+  'max-in-memory-bytes': key(count, 'least'),
+  'max-in-memory-length': key(count, 'least'),
+  'max-length': key(count, 'least'),
+  'max-length-bytes': key(count, 'least'),
+  'message-ttl': key(count, 'least'),
+  overflow: key(oneOf(['drop-head', 'reject-publish', 'reject-publish-dlx']), 'operator'),
+  'queue-leader-locator': key(oneOf(leaderLocators)),
+  'queue-master-locator': key(oneOf(masterLocators), 'operator'),
+  'queue-mode': key(oneOf(['default', 'lazy'])),
+  'queue-version': key(version, 'operator'),
+  'stream-filter-size-bytes': key(filterSize),
+  'stream-max-segment-size-bytes': key(segmentSize),
+  'target-group-size': key(positive, 'greatest'),
   // RabbitMQ does not have these keys.
-  'cache-size': key(isPositive, 'a valid cache size'),
-  'cache-ttl': key(isPositive, 'a valid cache TTL'),
-  'delayed-message': key(isBool, 'a valid delayed-message value'),
-  'delivery-limit-counts': key(oneOf(['all', 'failed']), "'all' or 'failed'", 'operator'),
-  'max-publish-rate': key(isRate, 'a valid publish rate', 'least'),
-  'message-deduplication': key(isBool, 'a valid message-deduplication value'),
+  'cache-size': key(positive),
+  'cache-ttl': key(positive),
+  'delayed-message': key(bool),
+  'delivery-limit-counts': key(oneOf(['all', 'failed']), 'operator'),
+  'max-publish-rate': key(rate, 'least'),
+  'message-deduplication': key(bool),
 }
 
 export const federationKeys: readonly string[] = [
@@ -127,7 +143,7 @@ export function checkPolicyValues(definition: PolicyDefinition): string | undefi
     if (typeof value === 'string' && value.length > textLengthMax)
       return `${name} may have at most ${textLengthMax} characters`
     if (known !== undefined && !known.valid(value)) {
-      return `${erlangTerm(value)} is not ${known.noun}`
+      return wrongValue(`the setting ${name}`, known.wanted, value)
     }
   }
   if (federationKeys.filter((name) => Object.hasOwn(definition, name)).length < 2) return undefined
@@ -169,47 +185,21 @@ function mergeValues(name: string, value: unknown, operator: unknown): unknown {
   return merge === 'limit' ? lowerLimit(value, operator) : operator
 }
 
-function key(valid: (value: unknown) => boolean, noun: string, merge?: Merge): PolicyKey {
-  return { valid, noun, merge }
+function key(values: Values, merge?: Merge): PolicyKey {
+  return { ...values, merge }
 }
 
-function isText(value: unknown): boolean {
-  return typeof value === 'string'
+function wholeNumber(min: number, max?: number): Values {
+  return {
+    valid: (value) =>
+      Number.isSafeInteger(value) &&
+      Number(value) >= min &&
+      (max === undefined || Number(value) <= max),
+    wanted:
+      max === undefined ? `a whole number, ${min} or more` : `a whole number from ${min} to ${max}`,
+  }
 }
 
-function isBool(value: unknown): boolean {
-  return typeof value === 'boolean'
-}
-
-function isCount(value: unknown): boolean {
-  return Number.isSafeInteger(value) && Number(value) >= 0
-}
-
-function isPositive(value: unknown): boolean {
-  return Number.isSafeInteger(value) && Number(value) > 0
-}
-
-/** Messages a second. With 0.1, there is one message every 10 seconds. */
-function isRate(value: unknown): boolean {
-  return typeof value === 'number' && Number.isFinite(value) && value > 0
-}
-
-function isVersion(value: unknown): boolean {
-  return value === 1 || value === 2
-}
-
-function isAge(value: unknown): boolean {
-  return typeof value === 'string' && /^0*[1-9]\d*[YMDhms]$/.test(value)
-}
-
-function isSegmentSize(value: unknown): boolean {
-  return isCount(value) && Number(value) <= 3_000_000_000
-}
-
-function isFilterSize(value: unknown): boolean {
-  return isCount(value) && Number(value) >= 16 && Number(value) <= 255
-}
-
-function oneOf(words: readonly string[]): (value: unknown) => boolean {
-  return (value) => typeof value === 'string' && words.includes(value)
+function oneOf(words: readonly string[]): Values {
+  return { valid: (value) => words.some((word) => word === value), wanted: anyOf(words) }
 }

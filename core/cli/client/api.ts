@@ -69,8 +69,12 @@ export class Api {
     return this.#successful('GET', at)
   }
 
-  put(at: string, body: unknown = {}): Promise<unknown> {
-    return this.#successful('PUT', at, body)
+  put(
+    at: string,
+    body: unknown = {},
+    headers: Readonly<Record<string, string>> = {},
+  ): Promise<unknown> {
+    return this.#successful('PUT', at, body, headers)
   }
 
   post(at: string, body: unknown = {}): Promise<unknown> {
@@ -196,6 +200,9 @@ export class Api {
     }
     if (status === 404 && /^not.found$/i.test(text))
       return new RefusedError(`not found: ${decodeURIComponent(at)}`, exitCodes.data, status)
+    if (status === 400 && /^there is no (user|virtual host) /.test(text))
+      return new RefusedError(text, exitCodes.noUser, status)
+    // RabbitMQ does not say which.
     if (text === 'vhost_or_user_not_found')
       return new RefusedError('there is no such user or virtual host', exitCodes.noUser, status)
     const exitCode = status >= 500 ? exitCodes.unavailable : exitCodes.data

@@ -2,9 +2,9 @@
 
 import { path } from '../client/api.ts'
 import { usageError } from '../errors.ts'
-import type { Argument, Verb } from '../verb.ts'
+import type { Argument, Options, Verb } from '../verb.ts'
 import { parseJson } from './json-argument.ts'
-import { listVerb } from './listing.ts'
+import { listVerb, sameNames } from './listing.ts'
 
 interface Kind {
   /** The part after `set_` in the name of the verb. */
@@ -37,6 +37,7 @@ const applyTo = ['all', 'queues', 'classic_queues', 'quorum_queues', 'streams', 
 const name: Argument = { name: 'name' }
 
 export const policyVerbs: readonly Verb[] = kinds.flatMap((kind) => [
+  matchesVerb(kind),
   listVerb({
     name: `list_${kind.plural}`,
     about: `list ${kind.called.replace('policy', 'policies')} of a virtual host`,
@@ -91,3 +92,27 @@ export const policyVerbs: readonly Verb[] = kinds.flatMap((kind) => [
     },
   },
 ])
+
+function matchesVerb({ called, verb }: Kind): Verb {
+  const options: Options = {
+    pattern: { value: 'expression', about: 'try this one; the policy need not exist then' },
+    priority: { value: 'number', about: 'try this one' },
+    'apply-to': { value: 'kind', about: 'try this one' },
+    keys: { value: 'list', about: 'try a definition with these keys, as max-length,overflow' },
+  }
+  return listVerb({
+    name: `list_${verb}_matches`,
+    about: `list the queues and exchanges that match the ${called}, and whether they get it`,
+    arguments: [name],
+    options,
+    examples: [`list_${verb}_matches short-lived --pattern "^tmp" --priority 1`],
+    banner: (_, given) => `Listing what matches the ${called} "${given}" ...`,
+    path: (call, given = '') => {
+      const query = new URLSearchParams({ policy: given, operator: String(verb !== 'policy') })
+      for (const option of Object.keys(options))
+        if (call.has(option)) query.set(option, call.option(option) ?? '')
+      return `${path`/policy-matches/${call.vhost}`}?${query}`
+    },
+    columns: sameNames('name', 'kind', 'type', 'applies', 'reason'),
+  })
+}

@@ -16,6 +16,8 @@ const password: Argument = {
   about: 'without it, the first line of the standard input',
 }
 const expires = { value: 'time', about: 'when the password expires, such as 2030-01-31T12:00Z' }
+/** Somebody else may add the user while the password is typed. */
+const onlyNew = { 'if-none-match': '*' }
 const tags = ['administrator', 'monitoring', 'policymaker', 'management']
 
 export const userVerbs: readonly Verb[] = [
@@ -41,11 +43,15 @@ export const userVerbs: readonly Verb[] = [
         throw new CliError(`User "${name}" already exists`, exitCodes.software)
       const secret = given ?? (await readPassword())
       const hashed = call.has('pre-hashed-password')
-      await call.api.put(path`/users/${name}`, {
-        [hashed ? 'password_hash' : 'password']: secret,
-        password_expires_at: call.option('expires'),
-        tags: '',
-      })
+      await call.api.put(
+        path`/users/${name}`,
+        {
+          [hashed ? 'password_hash' : 'password']: secret,
+          password_expires_at: call.option('expires'),
+          tags: '',
+        },
+        onlyNew,
+      )
       return `Done. Give the user permissions to a virtual host next: see '${call.tool} help set_permissions'.`
     },
   },

@@ -74,6 +74,7 @@ export function channelToJson(
     user_who_performed_action: facts.user,
     vhost: facts.vhost,
     state: facts.state,
+    condition: channelCondition(facts),
     connection_details: connectionDetails(facts.connection),
     prefetch_count: facts.prefetch,
     global_prefetch_count: facts.globalPrefetch,
@@ -88,6 +89,20 @@ export function channelToJson(
       ? {}
       : { message_stats: withRates(stats, rates.of(`channel ${name}`, stats, now), tellHistory) }),
   }
+}
+
+/**
+ * Says more than RabbitMQ's `state`. `prefetches` are what was agreed with each consumer; a list does not know them,
+ * and goes by what the channel has now.
+ */
+export function channelCondition(
+  { consumers, globalPrefetch, prefetch, state, unacknowledged }: ChannelFacts,
+  prefetches: readonly number[] = [prefetch * consumers],
+): 'flow' | 'prefetch_full' | 'running' {
+  if (state === 'flow' || unacknowledged === 0 || consumers === 0) return state
+  const together = prefetches.includes(0) ? 0 : prefetches.reduce((sum, each) => sum + each, 0)
+  const isFull = [globalPrefetch, together].some((max) => max > 0 && unacknowledged >= max)
+  return isFull ? 'prefetch_full' : 'running'
 }
 
 export function channelName({

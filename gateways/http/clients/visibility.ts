@@ -19,7 +19,7 @@ export function checkOwner(
   access: 'monitoring' | 'administrator',
 ): void {
   if (user.name === owner || hasAccess(user, access)) return
-  throw notAuthorised('User not authorised to access object')
+  throw notAuthorised(`that belongs to another user, so it needs the tag ${access}`)
 }
 
 /** The vhost that the path names, if it names one. */

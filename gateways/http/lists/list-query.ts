@@ -1,8 +1,9 @@
 // What a request says about the list that it wants: order, columns, and one page of it.
 
+import { wrongValue } from '../../../shared/message/wrong-value.ts'
 import { compileSearchPattern } from '../../../shared/topology/name-matcher.ts'
 import type { NameMatcher } from '../../../shared/topology/regex-matcher.ts'
-import { ApiError, badRequest } from '../api-error.ts'
+import { ApiError, badRequest, wrongField } from '../api-error.ts'
 
 export interface ListQuery {
   /** The path of a field, as `message_stats.publish`; undefined: the list's own order. */
@@ -25,7 +26,6 @@ const pageSizeDefault = 100
 const pageSizeMax = 500
 /** More than any object has. Each is looked for in every item of a list. */
 const columnsMax = 200
-const notUnderstood = 'Pagination parameters are invalid'
 
 /** Reads the parameters of a URL. Throws an ApiError for those that make no sense. */
 export function readListQuery(query: Readonly<Record<string, unknown>>): ListQuery {
@@ -54,14 +54,14 @@ function readPage(query: Readonly<Record<string, unknown>>): Page | undefined {
   if (query['page'] === undefined) return undefined
   const number = Number(query['page'])
   const size = Number(query['page_size'] ?? pageSizeDefault)
-  if (!Number.isInteger(number) || !Number.isInteger(size)) throw badRequest(notUnderstood)
+  if (!Number.isInteger(number)) throw wrongField('page', 'a whole number', query['page'])
+  if (!Number.isInteger(size)) throw wrongField('page_size', 'a whole number', query['page_size'])
   if (number < 1 || size < 1 || size > pageSizeMax) {
-    const sizeGiven = query['page_size'] ?? 'undefined'
-    throw new ApiError(
-      400,
-      'invalid_pagination_parameters',
-      `Invalid pagination parameters: page number ${number}, page size ${sizeGiven}`,
-    )
+    const reason =
+      number < 1
+        ? wrongValue('the field page', '1 or more', number)
+        : wrongValue('the field page_size', `from 1 to ${pageSizeMax}`, size)
+    throw new ApiError(400, 'invalid_pagination_parameters', reason)
   }
   return { number, size }
 }
@@ -72,8 +72,9 @@ function matcherOf(name: string, isRegex: boolean): ListQuery['name'] {
     return { test: (text) => text.toLowerCase().includes(part) }
   }
   const compiled = compileSearchPattern(`(?i)${name}`)
-  if ('problem' in compiled) throw badRequest(notUnderstood)
-  return compiled
+  if (!('problem' in compiled)) return compiled
+  const problem = compiled.problem.replace('(?i)', '')
+  throw badRequest(`the filter is no valid regular expression: ${problem}`)
 }
 
 function isText(value: unknown): value is string {

@@ -118,7 +118,7 @@ export async function pageOf<T>(
 function cutPage<T>(total: number, { number, size }: Page, wanted: readonly T[]): ListPage<T> {
   const pageCount = Math.ceil(wanted.length / size)
   if (number > Math.max(1, pageCount)) {
-    const reason = `Page out of range, page: ${number} page size: ${size}, len: ${wanted.length}`
+    const reason = `there is no page ${number}: with ${size} items on each, the last is ${Math.max(1, pageCount)}`
     throw new ApiError(400, 'page_out_of_range', reason)
   }
   const items = wanted.slice((number - 1) * size, number * size)

@@ -3,8 +3,6 @@
 
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import { Writer } from '../../../shared/bytes/writer.ts'
-import type { PeerError } from '../../../shared/errors.ts'
-import { channelError } from '../../../shared/errors.ts'
 import { expirationFault } from '../../../shared/message/expiration.ts'
 import type { BasicProperties } from '../../../shared/message/properties.ts'
 import {
@@ -13,9 +11,9 @@ import {
   propertyFlags,
 } from '../../../shared/message/properties.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
-import { fieldOf, fieldTypeName, textOf } from '../../../shared/message/value.ts'
+import { fieldOf, textOf } from '../../../shared/message/value.ts'
 import type { ApiUser } from '../access.ts'
-import { badRequest, refusedPublish } from '../api-error.ts'
+import { badRequest, wrongField } from '../api-error.ts'
 
 export interface OutgoingMessage {
   readonly exchange: string
@@ -38,8 +36,7 @@ const furtherKeysMax = 255
 /** Throws a 400 for properties that the user may not set, or that make no sense. */
 export function encodeHead(message: OutgoingMessage, user: ApiUser): MessageHead {
   const { exchange, properties, routingKey } = message
-  const error = faultOf(properties, user)
-  if (error !== undefined) throw refusedPublish(error)
+  checkProperties(properties, user)
   const head = new Writer()
   head.shortstr(exchange)
   head.shortstr(routingKey)
@@ -59,20 +56,22 @@ export function encodeHead(message: OutgoingMessage, user: ApiUser): MessageHead
   }
 }
 
-function faultOf(
+function checkProperties(
   { expiration, replyTo, userId }: BasicProperties,
   { name, tags }: ApiUser,
-): PeerError | undefined {
-  if (userId !== undefined && userId !== name && !tags.includes('impersonator')) {
-    const text = `user_id property set to '${userId}' but authenticated user was '${name}'`
-    return channelError('PRECONDITION_FAILED', text)
-  }
-  if (replyTo === 'amq.rabbitmq.reply-to') {
-    return channelError('PRECONDITION_FAILED', 'fast reply consumer does not exist')
-  }
-  const fault = expiration === undefined ? undefined : expirationFault(expiration)
-  if (fault === undefined) return undefined
-  return channelError('PRECONDITION_FAILED', `invalid expiration '${expiration}': ${fault}`)
+): void {
+  if (userId !== undefined && userId !== name && !tags.includes('impersonator'))
+    throw wrongField('user_id', `'${name}', the user who publishes`, userId)
+  if (replyTo === 'amq.rabbitmq.reply-to')
+    throw badRequest(
+      `the field reply_to cannot be ${replyTo}: no consumer waits for the reply here`,
+    )
+  if (expiration !== undefined && expirationFault(expiration) !== undefined)
+    throw wrongField(
+      'expiration',
+      'milliseconds in digits, such as "60000", up to ten years',
+      expiration,
+    )
 }
 
 /** Further routing keys stand in the headers CC and BCC. */
@@ -81,23 +80,24 @@ function writeFurtherKeys(head: Writer, headers: FieldTable): void {
   for (const name of ['CC', 'BCC']) {
     const field = fieldOf(headers, name)
     if (field === undefined) continue
-    if (field.type !== 'A') throw wrongSelector(name, fieldTypeName(field.type))
+    if (field.type !== 'A') throw wrongSelector(name)
     for (const each of field.value) {
       const key = textOf(each)
       if (key === undefined) continue
-      if (Buffer.byteLength(key) > 255) throw wrongSelector(name, 'key_too_long')
+      if (Buffer.byteLength(key) > 255) throw wrongSelector(name)
       keys.push(key)
     }
-    if (keys.length > furtherKeysMax) throw wrongSelector(name, 'too_many_keys')
+    if (keys.length > furtherKeysMax) throw wrongSelector(name)
   }
   if (keys.length === 0) return
   head.u8(keys.length)
   for (const key of keys) head.shortstr(key)
 }
 
-function wrongSelector(header: string, given: string): Error {
-  const text = `invalid message: {unacceptable_type_in_header,"${header}",${given}}`
-  return refusedPublish(channelError('PRECONDITION_FAILED', text))
+function wrongSelector(header: string): Error {
+  return badRequest(
+    `the header ${header} has to be a list of at most ${furtherKeysMax} routing keys, each of at most 255 bytes`,
+  )
 }
 
 /** BCC is not for those who get the message. */

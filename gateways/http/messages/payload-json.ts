@@ -3,19 +3,19 @@
 import { isUtf8 } from 'node:buffer'
 import { StringDecoder } from 'node:string_decoder'
 import type { Query } from '../api.ts'
-import { badRequest } from '../api-error.ts'
+import { wrongField } from '../api-error.ts'
 import type { Json } from '../lists/list.ts'
 
 const pieceBytes = 48 * 1024
 
 /** The body that a request gives by `payload` and `payload_encoding`. */
 export function payloadFromJson({ payload, payload_encoding: encoding }: Query): Buffer {
-  if (typeof payload !== 'string') throw badRequest('payload_not_string')
+  if (typeof payload !== 'string') throw wrongField('payload', 'a text', payload)
   if (encoding === 'string') return Buffer.from(payload)
-  if (encoding !== 'base64') throw badRequest(['unsupported_encoding', String(encoding)])
+  if (encoding !== 'base64') throw wrongField('payload_encoding', 'string or base64', encoding)
   const text = payload.replaceAll(/\s/g, '')
   if (text.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(text)) {
-    throw badRequest(['not_base64', payload.slice(0, 100)])
+    throw wrongField('payload', 'in base64', payload)
   }
   return Buffer.from(text, 'base64')
 }
@@ -43,5 +43,5 @@ export function* textWithPayload(fields: Json, body: Buffer, isBase64: boolean):
 export function wantsBase64(encoding: unknown): boolean {
   if (encoding === 'auto') return false
   if (encoding === 'base64') return true
-  throw badRequest('Unsupported encoding. Please use auto or base64.')
+  throw wrongField('encoding', 'auto or base64', encoding)
 }

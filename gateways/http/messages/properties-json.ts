@@ -2,7 +2,7 @@
 
 import { jsonOfProperties, propertyFields } from '../../../shared/message/json-properties.ts'
 import type { BasicProperties } from '../../../shared/message/properties.ts'
-import { badRequest } from '../api-error.ts'
+import { badRequest, wrongField } from '../api-error.ts'
 import { tableFromJson } from '../arguments.ts'
 
 /** Those that the message has. A message without any has an empty list, as in RabbitMQ's answers. */
@@ -22,7 +22,7 @@ export function propertiesFromJson(given: unknown): BasicProperties {
     if (kind === 'table') found.push([name, tableFromJson(value, 'headers')])
     else if (kind === 'text' ? typeof value === 'string' : isWhole(value)) {
       found.push([name, value])
-    } else throw badRequest([kind === 'text' ? 'not_string' : 'not_int', field])
+    } else throw wrongField(field, kind === 'text' ? 'a text' : 'a whole number', value)
   }
   return Object.fromEntries(found)
 }

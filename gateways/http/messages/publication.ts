@@ -1,7 +1,6 @@
 // Publishes one message for a request, and waits until the queues that get it have it safely.
 
 import type { ShardEvent } from '../../../shared/bus/control.ts'
-import { channelError } from '../../../shared/errors.ts'
 import type { ChannelEvents } from '../../bus/bus-channel.ts'
 import { BusChannel } from '../../bus/bus-channel.ts'
 import type { ApiUser } from '../access.ts'
@@ -24,7 +23,7 @@ export async function publishMessage(
   const { length } = message.body
   if (length > sizeMax) {
     const text = `message size ${length} is larger than configured max size ${sizeMax}`
-    throw refusedPublish(channelError('PRECONDITION_FAILED', text))
+    throw badRequest(text)
   }
   const head = encodeHead(message, user)
   if (head.bytes.length > session.bus.port.arena.headBytesMax) {
@@ -86,7 +85,7 @@ class Publication implements ChannelEvents {
     const reason = this.isSent
       ? 'The message was not confirmed in time; queues may have it or get it later.'
       : 'There is no memory for messages now. The message was not published.'
-    this.reject(badRequest(`confirm_timeout ${reason}`))
+    this.reject(badRequest(reason))
   }
 
   /** For ChannelEvents: the message has found no queue. It is confirmed all the same. */
@@ -95,7 +94,7 @@ class Publication implements ChannelEvents {
   }
 
   onConfirm(_count: number, nack: boolean): void {
-    if (nack) this.reject(badRequest('rejected Unable to publish message. Check queue limits.'))
+    if (nack) this.reject(badRequest('a queue has rejected the message: check its limits'))
     else this.resolve(this.isRouted)
   }
 

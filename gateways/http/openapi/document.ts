@@ -12,7 +12,7 @@ import { tracing } from './chapters/tracing.ts'
 import type { Chapter, Operation, SharedParameter } from './operation.ts'
 import type { Route } from './routes.ts'
 import type { Schema } from './schema.ts'
-import { anything, fields, flag, integer, text } from './schema.ts'
+import { fields, flag, integer, text } from './schema.ts'
 
 export const chapters: readonly Chapter[] = [
   queues,
@@ -97,7 +97,7 @@ export function openApiDocument(
 
 const error = fields({
   error: { ...text, description: 'a word for programs' },
-  reason: { ...anything, description: 'what was wrong: a text, or a list of words' },
+  reason: { ...text, description: 'what was wrong, for people' },
 })
 
 const tagsNeeded: Readonly<Record<Access, string>> = {

@@ -37,6 +37,13 @@ export type SharedParameter = 'columns' | 'order' | 'page' | 'history'
 
 type Details = Omit<Operation, 'summary' | 'answers'>
 
+/** For a PUT that takes the headers of ../conditions.ts. */
+export const conditional: Details = {
+  refusals: {
+    412: 'With the header `If-None-Match: *`, it is there already; with `If-Match: *`, it is not',
+  },
+}
+
 /** Describes an endpoint that gives one object. */
 export function shows(summary: string, object: Schema, details: Details = {}): Operation {
   return { summary, shared: ['columns'], ...details, answers: { 200: object } }

@@ -12,6 +12,7 @@ import { addNodeRoutes } from './node.ts'
 import { addParameterRoutes } from './parameters.ts'
 import { addPermissionRoutes, addTopicPermissionRoutes } from './permissions.ts'
 import { addPolicyRoutes } from './policies.ts'
+import { addPolicyMatchRoutes } from './policy-matches.ts'
 import { addSessionRoutes } from './session.ts'
 import { addTlsRoutes } from './tls.ts'
 
@@ -28,6 +29,7 @@ export function addAdministrationRoutes(server: FastifyInstance, api: Api): void
   addPermissionRoutes(server, api)
   addTopicPermissionRoutes(server, api)
   addPolicyRoutes(server, api)
+  addPolicyMatchRoutes(server, api)
   addParameterRoutes(server, api)
   addGlobalParameterRoutes(server, api)
 }

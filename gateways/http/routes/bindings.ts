@@ -33,7 +33,7 @@ export function addBindingRoutes(server: FastifyInstance, api: Api): void {
     const all = api.listOfOpen(request, (vhost) =>
       api.catalog.derive(vhost, () => bindingsIn(api.catalog, vhost)),
     )
-    const wanted = booleanOf(queryOf(request)['implicit'], true)
+    const wanted = booleanOf(queryOf(request)['implicit'], true, 'implicit')
       ? all
       : all.filter(({ source }) => source.name !== '')
     return wholeListFor(request, listOfBindings(wanted))

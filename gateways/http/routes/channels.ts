@@ -8,6 +8,7 @@ import { notFound } from '../api-error.ts'
 import type { Counts, TellHistory } from '../clients/client-histories.ts'
 import { answerClients } from '../clients/client-page.ts'
 import {
+  channelCondition,
   channelName,
   channelToJson,
   messageStatNames,
@@ -27,12 +28,15 @@ export function addChannelRoutes(server: FastifyInstance, api: Api): void {
 
   server.get('/api/channels/:channel', management, async (request) => {
     const channel = await channelOf(api, request)
-    const consumers = await readConsumers(api, { connection: channel.connection })
+    const all = await readConsumers(api, { connection: channel.connection })
+    const consumers = all.filter(({ channel: number }) => number === channel.number)
     return {
       ...channelToJson(channel, api.rates, api.host.now(), historyFor(api, request, channel)),
-      consumer_details: consumers
-        .filter(({ channel: number }) => number === channel.number)
-        .map((consumer) => consumerToJson(api, consumer)),
+      condition: channelCondition(
+        channel,
+        consumers.map(({ prefetch }) => prefetch),
+      ),
+      consumer_details: consumers.map((consumer) => consumerToJson(api, consumer)),
     }
   })
 

@@ -72,9 +72,9 @@ function addExchangeDeclarations(server: FastifyInstance, api: Api): void {
         exchange,
         type: shortTextOf(body['type'] ?? 'direct', 'type'),
         passive: false,
-        durable: booleanOf(body['durable'], false),
-        autoDelete: booleanOf(body['auto_delete'], false),
-        internal: booleanOf(body['internal'], false),
+        durable: booleanOf(body['durable'], false, 'durable'),
+        autoDelete: booleanOf(body['auto_delete'], false, 'auto_delete'),
+        internal: booleanOf(body['internal'], false, 'internal'),
         arguments: argumentsOf(body),
       })
       return answerPut(reply, isNew)

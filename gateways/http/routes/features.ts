@@ -29,7 +29,7 @@ export function addFeatureRoutes(server: FastifyInstance, api: Api): void {
   const administrator = { config: { access: 'administrator' } } as const
   server.put('/api/feature-flags/:name/enable', administrator, (request, reply) => {
     if (!Object.hasOwn(featureFlags, paramsOf(request)['name'] as string)) {
-      throw badRequest('unsupported')
+      throw badRequest(`there is no feature flag '${paramsOf(request)['name']}'`)
     }
     return answerDone(reply)
   })

@@ -8,6 +8,7 @@ import { answerDone, answerPut, bodyOf, listFor, paramsOf } from '../api.ts'
 import { notFound } from '../api-error.ts'
 import { requireFields } from '../body-fields.ts'
 import { clusterNameParameter } from '../cluster-name.ts'
+import { expectationOf } from '../conditions.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
@@ -57,7 +58,7 @@ export function addGlobalParameterRoutes(server: FastifyInstance, api: Api): voi
     const name = permittedName(request, writtenByAdministrators)
     const isNew = find(name) === undefined
     const { value } = requireFields(bodyOf(request), ['value'])
-    await api.command({ op: 'setGlobalParameter', name, value })
+    await api.command({ op: 'setGlobalParameter', name, value, ...expectationOf(request) })
     return answerPut(reply, isNew)
   })
 

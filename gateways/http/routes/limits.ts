@@ -5,8 +5,9 @@ import type { Limits } from '../../../shared/bus/commands.ts'
 import { hasAccess } from '../access.ts'
 import type { Api } from '../api.ts'
 import { answerDone, bodyOf, listFor, paramsOf } from '../api.ts'
-import { badRequest, notAuthorised, notFound } from '../api-error.ts'
+import { badRequest, noSuch, notAuthorised } from '../api-error.ts'
 import { requireFields } from '../body-fields.ts'
+import { expectationOf } from '../conditions.ts'
 import type { Json } from '../lists/list.ts'
 import { inOrderOf } from '../lists/order.ts'
 import { userOf } from './users.ts'
@@ -28,13 +29,18 @@ export function addVhostLimitRoutes(server: FastifyInstance, api: Api): void {
 
   const vhostOf = (request: FastifyRequest): Limited => {
     const vhost = api.topology.vhosts.get(paramsOf(request)['vhost'] as string)
-    if (vhost === undefined) throw notFound('vhost_not_found')
+    if (vhost === undefined) throw noSuch('virtual host', paramsOf(request)['vhost'])
     return vhost
   }
 
   server.put('/api/vhost-limits/:vhost/:name', administrator, async (request, reply) => {
     const { name: vhost } = vhostOf(request)
-    await api.command({ op: 'setVhostLimits', vhost, limits: limitIn(request) })
+    await api.command({
+      op: 'setVhostLimits',
+      vhost,
+      limits: limitIn(request),
+      ...expectationOf(request),
+    })
     return answerDone(reply)
   })
 
@@ -56,15 +62,22 @@ export function addUserLimitRoutes(server: FastifyInstance, api: Api): void {
   server.get('/api/user-limits/:user', management, (request, reply) => {
     const isOwn = request.user.name === paramsOf(request)['user']
     if (!isOwn && !hasAccess(request.user, 'monitoring')) {
-      throw notAuthorised('User not authorised to access object')
+      throw notAuthorised('the limits of another user need the tag monitoring or administrator')
     }
-    return reply.send(listLimits(request, 'user', [userOf(api, request)]))
+    // A user of a directory or an identity provider has none.
+    const isUnknown = isOwn && !api.topology.users.has(request.user.name)
+    return reply.send(listLimits(request, 'user', isUnknown ? [] : [userOf(api, request)]))
   })
 
   server.put('/api/user-limits/:user/:name', administrator, async (request, reply) => {
     const user = paramsOf(request)['user'] as string
     if (!api.topology.users.has(user)) throw badRequest(`no user '${user}'`)
-    await api.command({ op: 'setUserLimits', user, limits: limitIn(request) })
+    await api.command({
+      op: 'setUserLimits',
+      user,
+      limits: limitIn(request),
+      ...expectationOf(request),
+    })
     return answerDone(reply)
   })
 

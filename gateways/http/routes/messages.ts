@@ -4,8 +4,8 @@ import { Readable } from 'node:stream'
 import type { FastifyInstance } from 'fastify'
 import { integer } from '../../host/setting-lookup.ts'
 import type { Api, Query } from '../api.ts'
-import { answerDone, bodyOf } from '../api.ts'
-import { ApiError, badRequest } from '../api-error.ts'
+import { answerDone, bodyOf, paramsOf } from '../api.ts'
+import { badRequest, noSuch } from '../api-error.ts'
 import { integerOf, requireFields, shortTextOf } from '../body-fields.ts'
 import type { Json } from '../lists/list.ts'
 import {
@@ -28,7 +28,7 @@ export function addMessageRoutes(server: FastifyInstance, api: Api): void {
   server.post('/api/exchanges/:vhost/:exchange/publish', management, (request, reply) =>
     api.inVhost(request, async (session) => {
       const exchange = findExchange(api, request)
-      if (exchange === undefined) throw new ApiError(404, 'not_found', 'exchange_not_found')
+      if (exchange === undefined) throw noSuch('exchange', paramsOf(request)['exchange'])
       const json = bodyOf(request)
       requireFields(json, ['routing_key', 'properties', 'payload', 'payload_encoding'])
       const message = {
@@ -82,14 +82,14 @@ function readOptionsOf(json: Query): ReadOptions {
   }
   return {
     mode: known,
-    count: countOf(json['count']),
-    bytesMax: truncate === undefined ? Number.POSITIVE_INFINITY : countOf(truncate),
+    count: countOf(json['count'], 'count'),
+    bytesMax: truncate === undefined ? Number.POSITIVE_INFINITY : countOf(truncate, 'truncate'),
   }
 }
 
 /** A negative number stands for all that there are. */
-function countOf(value: unknown): number {
-  const count = integerOf(value)
+function countOf(value: unknown, field: string): number {
+  const count = integerOf(value, field)
   return count < 0 ? Number.POSITIVE_INFINITY : count
 }
 

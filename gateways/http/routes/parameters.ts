@@ -16,6 +16,7 @@ import type { Api } from '../api.ts'
 import { answerDone, answerPut, bodyOf, listFor, paramsOf } from '../api.ts'
 import { badRequest, notAuthorised, notFound } from '../api-error.ts'
 import { requireFields } from '../body-fields.ts'
+import { expectationOf } from '../conditions.ts'
 import { checkLinkLogins } from '../link-access.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
@@ -115,7 +116,8 @@ export async function setParameter(
   const loss = shovel && failuresProblem(shovel, api.topology.vhosts)
   if (loss !== undefined) throw badRequest(`Validation failed\n\n${loss}\n`)
   const stored = isAdministrator || problem !== undefined ? value : withLoopbackDenied(value)
-  await api.command({ op: 'setParameter', vhost, component, name, value: stored })
+  const conditions = expectationOf(request)
+  await api.command({ op: 'setParameter', vhost, component, name, value: stored, ...conditions })
 }
 
 function* parametersOf(record: VhostRecord): Generator<Parameter> {

@@ -8,6 +8,7 @@ import type { Api } from '../api.ts'
 import { answerDone, answerPut, bodyOf, paramsOf } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
 import { textOf } from '../body-fields.ts'
+import { administratorGuardOf, expectationOf } from '../conditions.ts'
 import { hashNewPassword, readExpiry } from '../new-password.ts'
 import { checkUnprotected, userOf } from './users.ts'
 
@@ -43,6 +44,7 @@ export function addPasswordRoutes(server: FastifyInstance, api: Api): void {
       user: user.name,
       name,
       password: { ...hashed, expiresAt },
+      ...expectationOf(request),
     })
     if (given === undefined) return reply.code(201).send({ password: secret })
     return answerPut(reply, user.additionalPasswords?.some((each) => each.name === name) !== true)
@@ -53,7 +55,13 @@ export function addPasswordRoutes(server: FastifyInstance, api: Api): void {
     checkUnprotected(user)
     const name = paramsOf(request)['name'] as string
     if (user.additionalPasswords?.some((each) => each.name === name) !== true) throw notFound()
-    await api.command({ op: 'setAdditionalPassword', user: user.name, name, password: undefined })
+    await api.command({
+      op: 'setAdditionalPassword',
+      user: user.name,
+      name,
+      password: undefined,
+      ...administratorGuardOf(api, request),
+    })
     return answerDone(reply)
   })
 }

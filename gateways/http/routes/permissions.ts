@@ -10,6 +10,7 @@ import type { Api } from '../api.ts'
 import { answerDone, answerPut, bodyOf, paramsOf, wholeListFor } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
 import { requireTexts, shortTextOf } from '../body-fields.ts'
+import { expectationOf } from '../conditions.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
@@ -42,7 +43,15 @@ export function addPermissionRoutes(server: FastifyInstance, api: Api): void {
     const { configure, read, write } = requireTexts(bodyOf(request), ['configure', 'write', 'read'])
     const isNew = !user.permissions.has(vhost)
     const op = 'setPermissions'
-    await api.command({ op, user: user.name, vhost, configure, write, read })
+    await api.command({
+      op,
+      user: user.name,
+      vhost,
+      configure,
+      write,
+      read,
+      ...expectationOf(request),
+    })
     return answerPut(reply, isNew)
   })
 
@@ -85,6 +94,7 @@ export function addTopicPermissionRoutes(server: FastifyInstance, api: Api): voi
       exchange: shortTextOf(exchange, 'exchange'),
       write,
       read,
+      ...expectationOf(request),
     })
     return answerPut(reply, isNew)
   })
@@ -171,9 +181,8 @@ function userAndVhostOf(
 ): { readonly user: UserRecord; readonly vhost: string } {
   const { user: name, vhost } = paramsOf(request) as { user: string; vhost: string }
   const user = api.topology.users.get(name)
-  if (user === undefined || !api.topology.vhosts.has(vhost)) {
-    throw badRequest('vhost_or_user_not_found')
-  }
+  if (user === undefined) throw badRequest(`there is no user '${name}'`)
+  if (!api.topology.vhosts.has(vhost)) throw badRequest(`there is no virtual host '${vhost}'`)
   return { user, vhost }
 }
 

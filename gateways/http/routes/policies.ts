@@ -9,8 +9,9 @@ import type { Access } from '../access.ts'
 import { checkAccess } from '../access.ts'
 import type { Api } from '../api.ts'
 import { answerDone, answerPut, bodyOf, paramsOf, wholeListFor } from '../api.ts'
-import { ApiError, notFound } from '../api-error.ts'
+import { ApiError, badRequest, notFound } from '../api-error.ts'
 import { requireFields } from '../body-fields.ts'
+import { expectationOf } from '../conditions.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
@@ -87,8 +88,10 @@ function addRoutesFor(server: FastifyInstance, api: Api, kind: PolicyKind): void
     const old = policiesOf(vhost).get(name)
     if (old !== undefined) checkOldPolicy(api, request.user, vhost, old)
     // The registry refuses other types.
-    if (typeof pattern === 'string' && isJsonObject(definition))
+    if (typeof pattern === 'string' && isJsonObject(definition)) {
+      checkAlternate(definition)
       await checkNewPolicy(api, request.user, vhost, { pattern, definition })
+    }
     await api.command({
       op: 'setPolicy',
       vhost: vhost.name,
@@ -99,6 +102,7 @@ function addRoutesFor(server: FastifyInstance, api: Api, kind: PolicyKind): void
       priority: body['priority'],
       // The registry refuses words that it does not know.
       applyTo: body['apply-to'] as ApplyTo | undefined,
+      ...expectationOf(request),
     })
     return answerPut(reply, old === undefined)
   })
@@ -112,6 +116,12 @@ function addRoutesFor(server: FastifyInstance, api: Api, kind: PolicyKind): void
     await api.command({ op: 'clearPolicy', vhost: vhost.name, operator, name })
     return answerDone(reply)
   })
+}
+
+/** Such a policy would drop what it is meant to catch. Imports are not checked so: a broker has to take its own export. */
+function checkAlternate(definition: Json): void {
+  if (definition['alternate-exchange'] === 'amq.default')
+    throw badRequest('the default exchange cannot be an alternate-exchange: name another one')
 }
 
 interface RenderedPolicy extends Json {

@@ -144,7 +144,7 @@ async function messagesOf(api: Api, name: QueueName, json: Query): Promise<JobMe
   if ((ids ?? mark ?? search) !== undefined) await markedStatus(api, name)
   return {
     ids: ids?.map(String),
-    positions: positions?.map(integerOf),
+    positions: positions?.map((each) => integerOf(each, 'positions')),
     search: search as string | undefined,
     mark,
     rate: countOf(rate),

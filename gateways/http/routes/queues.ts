@@ -1,11 +1,12 @@
 // Queues and streams.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { QueueColumn } from '../../../shared/statistics/columns.ts'
 import { effectiveDefinition } from '../../../shared/topology/policy-assignment.ts'
 import type { QueueRecord } from '../../../shared/topology/records.ts'
 import type { Api } from '../api.ts'
 import { answerDone, answerPut, bodyOf, listFor, paramsOf, queryOf } from '../api.ts'
-import { ApiError, badRequest, notFound } from '../api-error.ts'
+import { badRequest, noSuch, notFound } from '../api-error.ts'
 import { argumentsOf, tableToJson } from '../arguments.ts'
 import { bindingsTo, inBindingOrder, listOfBindings } from '../bindings/binding-list.ts'
 import { booleanOf, requireFields, shortTextOf } from '../body-fields.ts'
@@ -31,6 +32,7 @@ export function addQueueRoutes(server: FastifyInstance, api: Api): void {
       render: (queue) => renderQueue(api, queue),
       keyOf: (field) => {
         if (field === 'name') return ({ name }) => name
+        if (field === 'condition') return (queue) => conditionOf(api, queue)
         const read = queueNumber(field)
         return read && ((queue) => read(api.statistics.queueCounters(queue)))
       },
@@ -80,7 +82,7 @@ export function addQueueRoutes(server: FastifyInstance, api: Api): void {
     knownQueue(api, request)
     const body = bodyOf(request)
     requireFields(body, ['action'])
-    throw badRequest(['unknown', String(body['action'])])
+    throw badRequest(`there is no action '${body['action']}'`)
   })
 
   addQueueDeclarations(server, api)
@@ -106,8 +108,8 @@ function addQueueDeclarations(server: FastifyInstance, api: Api): void {
         queue,
         passive: false,
         exclusive: false,
-        durable: booleanOf(body['durable'], true),
-        autoDelete: booleanOf(body['auto_delete'], false),
+        durable: booleanOf(body['durable'], true, 'durable'),
+        autoDelete: booleanOf(body['auto_delete'], false, 'auto_delete'),
         arguments: argumentsOf(body),
       })
       return answerPut(reply, isNew)
@@ -132,7 +134,7 @@ function addQueueDeclarations(server: FastifyInstance, api: Api): void {
 /** The queue that a POST is about. RabbitMQ's 404 is another one there. */
 export function knownQueue(api: Api, request: FastifyRequest): QueueRecord {
   const queue = api.openVhostOf(request).queues.get(paramsOf(request)['queue'] as string)
-  if (queue === undefined) throw new ApiError(404, 'not_found', 'queue_not_found')
+  if (queue === undefined) throw noSuch('queue', paramsOf(request)['queue'])
   return queue
 }
 
@@ -161,6 +163,17 @@ function preferredConsumers({ type }: QueueRecord, consumers: readonly Json[]): 
   }
 }
 
+/** Says more than RabbitMQ's `state`, whose values scripts rely on. What needs a look is sorted first. */
+function conditionOf(api: Api, queue: QueueRecord): 'no_consumer' | 'paused' | 'running' {
+  if (queue.paused) return 'paused'
+  // A stream keeps its messages whoever reads them.
+  if (queue.type === 'stream') return 'running'
+  const counters = api.statistics.queueCounters(queue)
+  const isLeft =
+    counters.value(QueueColumn.ready) > 0 && counters.value(QueueColumn.consumers) === 0
+  return isLeft ? 'no_consumer' : 'running'
+}
+
 function renderQueue(api: Api, queue: QueueRecord, spans: Spans = {}): Json {
   const { autoDelete, durable, name, operatorPolicy, owner, paused, policy, type, vhost } = queue
   return {
@@ -172,6 +185,7 @@ function renderQueue(api: Api, queue: QueueRecord, spans: Spans = {}): Json {
     exclusive: owner !== undefined,
     arguments: tableToJson(queue.arguments),
     state: paused ? 'paused' : 'running',
+    condition: conditionOf(api, queue),
     policy: policy?.name,
     operator_policy: operatorPolicy?.name,
     effective_policy_definition: effectiveDefinition(queue),

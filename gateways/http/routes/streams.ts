@@ -89,7 +89,7 @@ function superStreamFrom(name: string, json: Query, partitionsMax: number): Supe
   if ((count === undefined) === (keys === undefined)) {
     throw badRequest('Either partitions or binding-keys are needed, not both')
   }
-  const size = count === undefined ? wordsOf(keys).length : integerOf(count)
+  const size = count === undefined ? wordsOf(keys).length : integerOf(count, 'partitions')
   if (size < 1 || size > partitionsMax) {
     throw badRequest(`A super stream has 1 to ${partitionsMax} partitions, not ${size}`)
   }

@@ -1,7 +1,7 @@
 // Users. Who has the tag `protected` is not changed here.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import type { CommandOf } from '../../../shared/bus/commands.ts'
+import type { CommandOf, VhostPermissions } from '../../../shared/bus/commands.ts'
 import { passwordJson } from '../../../shared/definitions/password-json.ts'
 import { scryptAlgorithm, scryptHashBytes } from '../../../shared/topology/passwords.ts'
 import type { UserRecord } from '../../../shared/topology/records.ts'
@@ -10,6 +10,7 @@ import type { Api, Query } from '../api.ts'
 import { answerDone, answerPut, bodyOf, listFor, paramsOf } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
 import { requireFields, requireTexts, textOf } from '../body-fields.ts'
+import { administratorGuardOf, expectationOf } from '../conditions.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
@@ -51,16 +52,19 @@ export function addUserRoutes(server: FastifyInstance, api: Api): void {
     const before = api.topology.users.get(name)
     checkUnprotected(before)
     const user = await readUser(api, name, body)
-    const permissions = before === undefined ? readPermissions(api.topology, name, body) : []
-    await api.command(user)
-    for (const command of permissions) await api.command(command)
+    await api.command({
+      ...user,
+      permissions: before === undefined ? readPermissions(api.topology, body) : [],
+      ...expectationOf(request),
+      ...administratorGuardOf(api, request),
+    })
     return answerPut(reply, before === undefined)
   })
 
   server.delete('/api/users/:user', administrator, async (request, reply) => {
     const user = userOf(api, request)
     checkUnprotected(user)
-    await api.command({ op: 'deleteUser', name: user.name })
+    await api.command({ op: 'deleteUser', name: user.name, ...administratorGuardOf(api, request) })
     return answerDone(reply)
   })
 
@@ -70,7 +74,11 @@ export function addUserRoutes(server: FastifyInstance, api: Api): void {
     for (const name of new Set(users)) {
       const user = api.topology.users.get(name)
       if (user === undefined || isProtected(user)) continue
-      await api.command({ op: 'deleteUser', name: user.name })
+      await api.command({
+        op: 'deleteUser',
+        name: user.name,
+        ...administratorGuardOf(api, request),
+      })
     }
     return answerDone(reply)
   })
@@ -103,9 +111,12 @@ async function readUser(api: Api, name: string, body: Query): Promise<CommandOf<
   const password = textOf(body['password'], 'password')
   const passwordHash = textOf(body['password_hash'], 'password_hash')
   if (password !== undefined && passwordHash !== undefined) {
-    throw badRequest('both_password_and_password_hash_are_provided')
+    throw badRequest('a user has either password or password_hash: leave one of them out')
   }
-  if (passwordHash !== undefined && !isBase64(passwordHash)) throw badRequest('not_base64')
+  if (passwordHash !== undefined && !isBase64(passwordHash))
+    throw badRequest(
+      'the field password_hash has to be in base64, as `warren hash_password` prints it',
+    )
   const tags = readTags(body)
   const isScrypt = Buffer.byteLength(passwordHash ?? '', 'base64') === scryptHashBytes
   const hashingAlgorithm =
@@ -121,7 +132,8 @@ async function readUser(api: Api, name: string, body: Query): Promise<CommandOf<
 
 /** `administrator` is how clients of very old versions ask for that tag. */
 function readTags({ administrator, tags }: Query): string[] {
-  if (tags === undefined && administrator === undefined) throw badRequest('tags_not_present')
+  if (tags === undefined && administrator === undefined)
+    throw badRequest('the field tags is missing; for a user without tags it is ""')
   if (tags === undefined) return String(administrator) === 'true' ? ['administrator'] : []
   const words = wordsOf(tags)
   if (words.length > tagCountMax) {
@@ -131,11 +143,7 @@ function readTags({ administrator, tags }: Query): string[] {
 }
 
 /** The permissions that a new user is to have, by vhost. */
-function readPermissions(
-  topology: Topology,
-  user: string,
-  body: Query,
-): CommandOf<'setPermissions'>[] {
+function readPermissions(topology: Topology, body: Query): VhostPermissions[] {
   return Object.entries(body['permissions'] ?? {}).map(([vhost, patterns]) => {
     if (!topology.vhosts.has(vhost)) throw badRequest(`no vhost '${vhost}'`)
     const { configure, read, write } = requireTexts((patterns ?? {}) as Query, [
@@ -143,7 +151,7 @@ function readPermissions(
       'write',
       'read',
     ])
-    return { op: 'setPermissions', user, vhost, configure, write, read }
+    return { vhost, configure, write, read }
   })
 }
 

@@ -6,9 +6,10 @@ import type { VhostRecord } from '../../../shared/topology/records.ts'
 import { visibleVhosts } from '../access.ts'
 import type { Api, Query } from '../api.ts'
 import { answerDone, answerPut, bodyOf, listFor, paramsOf } from '../api.ts'
-import { badRequest } from '../api-error.ts'
-import { textOf } from '../body-fields.ts'
+import { badRequest, wrongField } from '../api-error.ts'
+import { booleanOf, textOf } from '../body-fields.ts'
 import { isNode } from '../cluster.ts'
+import { expectationOf } from '../conditions.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
@@ -38,8 +39,11 @@ export function addVhostRoutes(server: FastifyInstance, api: Api): void {
     const vhost = paramsOf(request)['vhost'] as string
     const isNew = !api.topology.vhosts.has(vhost)
     const body = bodyOf(request)
-    const traced = readTracing(body['tracing'])
-    await api.command({ op: isNew ? 'addVhost' : 'changeVhost', name: vhost, ...readVhost(body) })
+    // Without the field, the vhost is traced or not, as before.
+    const traced =
+      body['tracing'] === undefined ? undefined : booleanOf(body['tracing'], false, 'tracing')
+    const op = isNew ? 'addVhost' : 'changeVhost'
+    await api.command({ op, name: vhost, ...readVhost(body), ...expectationOf(request) })
     if (traced !== undefined) await api.command({ op: 'traceVhost', name: vhost, traced })
     const user = request.user.name
     if (isNew && request.user.grant === undefined && api.topology.users.has(user)) {
@@ -119,17 +123,10 @@ function readVhost(body: Query): {
   }
 }
 
-/** Undefined: the vhost is traced or not, as before. */
-function readTracing(tracing: unknown): boolean | undefined {
-  if (tracing === undefined) return undefined
-  if (tracing === true || tracing === 'true') return true
-  if (tracing === false || tracing === 'false') return false
-  throw badRequest(['not_boolean', String(tracing)])
-}
-
 function readQueueType(type: unknown): QueueTypeName | undefined {
   if (type === undefined || type === null || type === 'undefined') return undefined
   if (type === '') throw badRequest('default_queue_type must not be an empty string')
-  if (!queueTypes.includes(String(type))) throw badRequest(`${type} is not a valid queue type`)
+  if (!queueTypes.includes(String(type)))
+    throw wrongField('default_queue_type', 'classic, quorum or stream', type)
   return type as QueueTypeName
 }

@@ -240,7 +240,10 @@ describeBrokers(
       )
       const refused = {
         status: 401,
-        body: { error: 'not_authorised', reason: 'User not authorised to access object' },
+        body: {
+          error: 'not_authorised',
+          reason: expect.stringMatching(/another user|not authorised/),
+        },
       }
       expect(await asOwner.get(pathOf(foreign))).toMatchObject(refused)
       expect(await asMonitor.delete(ownPath)).toMatchObject(refused)

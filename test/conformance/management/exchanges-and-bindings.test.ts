@@ -49,9 +49,9 @@ describeBrokers(
         expect(answer).toMatchObject({ status: 400, body: { error: 'bad_request' } })
         return answer.body.reason
       }
-      expect(await refused({ durable: 'troo' })).toEqual(['not_boolean', 'troo'])
+      expect(await refused({ durable: 'troo' })).toContain('troo')
       expect(await refused({ type: 'no-such-type' })).toContain('no-such-type')
-      expect(await refused({ arguments: { a: null } })).toBe('null_not_allowed')
+      expect(await refused({ arguments: { a: null } })).toContain('null')
       expect((await api.put('/exchanges/%2F/amq.mine', {})).status).toBe(401)
       expect((await api.put('/exchanges/no-such-vhost/x', {})).status).toBe(404)
       expect((await api.put(`/exchanges/%2F/${'x'.repeat(256)}`, {})).status).toBe(400)

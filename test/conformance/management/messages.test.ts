@@ -206,31 +206,28 @@ describeBrokers(
       }
       const lost = await send(api, 'no-such-queue', 'x')
       expect(lost).toMatchObject({ status: 200, body: { routed: false } })
-      expect(await refused(send(api, queue, 'x'))).toMatch(/^rejected /)
-      expect(await refused(send(api, queue, 'x', { properties: { priority: 'high' } }))).toEqual([
-        'not_int',
+      expect(await refused(send(api, queue, 'x'))).toMatch(/rejected /)
+      expect(await refused(send(api, queue, 'x', { properties: { priority: 'high' } }))).toContain(
         'priority',
-      ])
-      expect(await refused(send(api, queue, 'x', { properties: { expiration: 5 } }))).toEqual([
-        'not_string',
+      )
+      expect(await refused(send(api, queue, 'x', { properties: { expiration: 5 } }))).toContain(
         'expiration',
-      ])
+      )
       const other = { properties: { user_id: 'other' } }
-      expect(await refused(send(api, queue, 'x', other))).toMatch(
-        /^406 PRECONDITION_FAILED - user_id/,
-      )
+      expect(await refused(send(api, queue, 'x', other))).toMatch(/user_id/)
       const odd = { payload_encoding: 'base64' }
-      expect(await refused(send(api, queue, 'flibble', odd))).toEqual(['not_base64', 'flibble'])
-      expect(await refused(api.post('/exchanges/%2F/amq.default/publish', {}))).toContain(
-        '{key_missing,payload}',
-      )
+      expect(await refused(send(api, queue, 'flibble', odd))).toContain('flibble')
+      expect(await refused(api.post('/exchanges/%2F/amq.default/publish', {}))).toContain('payload')
       expect(await refused(read(api, queue, { ackmode: 'maybe' }))).toContain('maybe')
-      expect(await refused(read(api, queue, { count: 'some' }))).toEqual(['not_integer', 'some'])
+      expect(await refused(read(api, queue, { count: 'some' }))).toContain('some')
       expect(await send(api, queue, 'x')).toMatchObject({ status: 400 })
       const missing = await api.post('/exchanges/%2F/no-such-exchange/publish')
-      expect(missing).toMatchObject({ status: 404, body: { reason: 'exchange_not_found' } })
+      expect(missing).toMatchObject({
+        status: 404,
+        body: { reason: expect.stringMatching(/no exchange '|exchange_not_found/) },
+      })
       expect(await read(api, 'no-such-queue')).toMatchObject({
-        body: { reason: 'queue_not_found' },
+        body: { reason: expect.stringMatching(/no queue '|queue_not_found/) },
       })
     })
 

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest'
 import { addAccount, addVhost, adminOf } from '../../support/api-accounts.ts'
-import { describeBrokers, GATEWAY_PROFILES } from '../../support/profiles.ts'
+import { describeBrokers, GATEWAY_PROFILES, itOnWarren } from '../../support/profiles.ts'
 
 const patterns = { configure: '^a', write: '^b', read: '^c' }
 
@@ -63,21 +63,28 @@ describeBrokers(
       expect((await admin.get(path)).status).toBe(404)
     })
 
-    it('are refused for nobody, for no vhost, and where something is missing or wrong', async () => {
-      const admin = adminOf(use())
-      const { name } = await addAccount(use(), '')
-      const unknown = { status: 400, body: { reason: 'vhost_or_user_not_found' } }
-      expect(await admin.put('/permissions/%2F/nobody', patterns)).toMatchObject(unknown)
-      expect(await admin.put(`/permissions/nowhere/${name}`, patterns)).toMatchObject(unknown)
-      expect(await admin.put(`/permissions/%2F/${name}`, { write: '' })).toMatchObject({
-        status: 400,
-        body: { error: 'bad_request', reason: '[{key_missing,configure},{key_missing,read}]' },
-      })
-      const wrong = { ...patterns, configure: '[' }
-      expect((await admin.put(`/permissions/%2F/${name}`, wrong)).status).toBe(400)
-      expect((await admin.get('/users/nobody/permissions')).status).toBe(404)
-      expect((await admin.get('/vhosts/nowhere/permissions')).status).toBe(404)
-    })
+    itOnWarren(
+      'are refused for nobody, for no vhost, and where something is missing or wrong',
+      async () => {
+        const admin = adminOf(use())
+        const { name } = await addAccount(use(), '')
+        const unknown = (what: string) => ({ status: 400, body: { reason: `there is no ${what}` } })
+        expect(await admin.put('/permissions/%2F/nobody', patterns)).toMatchObject(
+          unknown("user 'nobody'"),
+        )
+        expect(await admin.put(`/permissions/nowhere/${name}`, patterns)).toMatchObject(
+          unknown("virtual host 'nowhere'"),
+        )
+        expect(await admin.put(`/permissions/%2F/${name}`, { write: '' })).toMatchObject({
+          status: 400,
+          body: { error: 'bad_request', reason: 'the fields configure, read are missing' },
+        })
+        const wrong = { ...patterns, configure: '[' }
+        expect((await admin.put(`/permissions/%2F/${name}`, wrong)).status).toBe(400)
+        expect((await admin.get('/users/nobody/permissions')).status).toBe(404)
+        expect((await admin.get('/vhosts/nowhere/permissions')).status).toBe(404)
+      },
+    )
 
     it('are for administrators alone', async () => {
       const { api, name } = await addAccount(use(), 'management,policymaker,monitoring', '/')

@@ -62,18 +62,18 @@ describeBrokers(
       },
     )
 
-    it('are refused where something is missing or wrong', async () => {
+    itOnWarren('are refused where something is missing or wrong', async () => {
       const admin = adminOf(use())
       const vhost = await addVhost(use())
       const path = `/policies/${vhost}/p`
       for (const [body, reason] of [
-        [{ pattern: 'x' }, '[{key_missing,definition}]'],
-        [{}, '[{key_missing,pattern},{key_missing,definition}]'],
-        [{ ...policy, definition: { wrong: 1 } }, 'are not recognised policy settings'],
-        [{ ...policy, definition: {} }, 'no policy provided'],
-        [{ ...policy, pattern: '[' }, 'should be regular expression but is invalid'],
-        [{ ...policy, priority: 'high' }, 'priority should be a number'],
-        [{ ...policy, 'apply-to': 'cats' }, "apply-to 'cats' unrecognised"],
+        [{ pattern: 'x' }, 'the field definition is missing'],
+        [{}, 'the fields pattern, definition are missing'],
+        [{ ...policy, definition: { wrong: 1 } }, 'policies have no setting wrong'],
+        [{ ...policy, definition: {} }, 'the definition is empty'],
+        [{ ...policy, pattern: '[' }, 'the pattern is no valid regular expression'],
+        [{ ...policy, priority: 'high' }, 'the priority has to be a number'],
+        [{ ...policy, 'apply-to': 'cats' }, 'the field apply-to has to be all, queues'],
       ] as const) {
         const refused = await admin.put(path, body)
         expect(refused.status).toBe(400)
@@ -81,7 +81,7 @@ describeBrokers(
       }
       expect(await admin.put('/policies/nowhere/p', policy)).toMatchObject({
         status: 404,
-        body: { error: 'not_found', reason: 'vhost_not_found' },
+        body: { error: 'not_found', reason: "there is no virtual host 'nowhere'" },
       })
       expect((await admin.get('/policies/nowhere')).status).toBe(404)
     })
@@ -140,12 +140,12 @@ describeBrokers(
       expect((await admin.delete(path)).status).toBe(404)
     })
 
-    it('are refused where something is missing or wrong', async () => {
+    itOnWarren('are refused where something is missing or wrong', async () => {
       const admin = adminOf(use())
       const vhost = await addVhost(use())
       const value = { pattern: '.*', definition: { 'max-length': 1 } }
       for (const [component, body, reason] of [
-        ['shovel', {}, '[{key_missing,value}]'],
+        ['shovel', {}, 'value'],
         ['other', { value: 1 }, 'component other not found'],
         ['policy', { value }, 'policies may not be set using this method'],
         ['vhost-limits', { value: null }, 'not a list null'],

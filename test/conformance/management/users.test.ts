@@ -57,13 +57,13 @@ describeBrokers(
       }
     })
 
-    it('are refused without tags, and with a body that makes no sense', async () => {
+    itOnWarren('are refused without tags, and with a body that makes no sense', async () => {
       const admin = adminOf(use())
       const path = `/users/${use().name('user')}`
       for (const [body, reason] of [
-        [{ password: 'x' }, 'tags_not_present'],
-        ['no JSON', 'not_json'],
-        ['[]', 'not_json'],
+        [{ password: 'x' }, expect.stringMatching(/^the field tags is missing/)],
+        ['no JSON', expect.stringMatching(/^the body is not JSON: ./)],
+        ['[]', 'the body has to be a JSON object, but is a list'],
       ]) {
         const refused = await admin.put(path, body)
         expect(refused).toMatchObject({ status: 400, body: { error: 'bad_request', reason } })
@@ -107,7 +107,9 @@ describeBrokers(
       const one = await addAccount(use(), '')
       const other = await addAccount(use(), '')
       const users = [one.name, other.name, 'nobody']
-      expect((await admin.post('/users/bulk-delete', {})).body.reason).toBe('[{key_missing,users}]')
+      expect((await admin.post('/users/bulk-delete', {})).body.reason).toMatch(
+        /missing,users|users is missing/,
+      )
       expect((await admin.post('/users/bulk-delete', { users })).status).toBe(204)
       expect((await admin.get(`/users/${one.name}`)).status).toBe(404)
       expect((await admin.get(`/users/${other.name}`)).status).toBe(404)

@@ -46,7 +46,10 @@ describeBrokers(
       const admin = adminOf(use())
       const path = `/vhosts/${use().name('vhost')}`
       for (const [type, reason] of [
-        ['cats', 'cats is not a valid queue type'],
+        [
+          'cats',
+          'the field default_queue_type has to be classic, quorum or stream, but is the text "cats"',
+        ],
         ['', 'default_queue_type must not be an empty string'],
       ]) {
         expect(await admin.put(path, { default_queue_type: type })).toMatchObject({

@@ -200,42 +200,51 @@ describe('argument, policy and operator policy together', () => {
   })
 })
 
-describe('what is refused, in the words of RabbitMQ 4.0.5', () => {
+describe('what is refused', () => {
   test.each([
-    ['alternate-exchange', 5, '5 is not a valid alternate exchange name'],
-    ['dead-letter-strategy', 'x', '<<"x">> is not a valid dead letter strategy'],
-    ['message-ttl', -1, '-1 is not a valid message TTL'],
-    ['message-ttl', 1.5, '1.5 is not a valid message TTL'],
-    ['expires', 0, '0 is not a valid queue expiry'],
-    ['max-length', [], '[] is not a valid maximum length'],
-    ['max-length-bytes', {}, '#{} is not a valid maximum length in bytes'],
-    ['overflow', true, 'true is not a valid overflow value'],
-    ['delivery-limit', 'x', '<<"x">> is not a valid delivery limit'],
-    ['queue-leader-locator', 'x', '<<"x">> is not a valid queue leader locator value'],
-    ['stream-filter-size-bytes', 5, '5 is not a valid filter size. Valid range is 16-255'],
-    ['foo', 'x', '[{<<"foo">>,<<"x">>}] are not recognised policy settings'],
-    ['ha-mode', 'all', '[{<<"ha-mode">>,<<"all">>}] are not recognised policy settings'],
+    ['alternate-exchange', 5, 'a text, but is 5'],
+    ['dead-letter-strategy', 'x', 'at-most-once or at-least-once, but is the text "x"'],
+    ['message-ttl', -1, 'a whole number, 0 or more, but is -1'],
+    ['message-ttl', 1.5, 'a whole number, 0 or more, but is 1.5'],
+    ['expires', 0, 'a whole number, 1 or more, but is 0'],
+    ['max-length', [], 'a whole number, 0 or more, but is a list'],
+    ['max-length-bytes', {}, 'a whole number, 0 or more, but is an object'],
+    ['overflow', true, 'drop-head, reject-publish or reject-publish-dlx, but is true'],
+    ['delivery-limit', 'x', 'a whole number, but is the text "x"'],
+    [
+      'queue-leader-locator',
+      'x',
+      'client-local, balanced, random, least-leaders or min-masters, but is the text "x"',
+    ],
+    ['stream-filter-size-bytes', 5, 'a whole number from 16 to 255, but is 5'],
   ])('%s = %j', (key, value, text) => {
-    expect(reason(newNode(), { definition: { [key]: value } })).toBe(text)
+    const said = reason(newNode(), { definition: { [key]: value } })
+    expect(said).toBe(`the setting ${key} has to be ${text}`)
+  })
+
+  test('settings that there are not', () => {
+    const definition = { foo: 'x', 'ha-mode': 'all' }
+    expect(reason(newNode(), { definition })).toBe('policies have no setting foo or ha-mode')
   })
 
   test('everything that is wrong beside the definition, too', () => {
     const node = newNode()
     const definition = { 'max-length': 1 }
-    expect(reason(node, { definition: {} })).toBe('no policy provided')
-    expect(reason(node, { definition, priority: 'x' })).toBe(
-      'priority should be a number, actually was <<"x">>',
+    expect(reason(node, { definition: {} })).toBe(
+      'the definition is empty: it needs at least one setting',
     )
-    expect(reason(node, { definition, pattern: 5 })).toBe('pattern should be a binary but was 5')
+    expect(reason(node, { definition, priority: 'x' })).toBe(
+      'the priority has to be a number, but is the text "x"',
+    )
+    expect(reason(node, { definition, pattern: 5 })).toBe('the pattern has to be a text, but is 5')
     expect(reason(node, { definition, pattern: '(' })).toMatch(
-      /^pattern should be regular expression but is invalid: /,
+      /^the pattern is no valid regular expression: /,
     )
     expect(reason(node, { definition, applyTo: 'bogus' as 'all' })).toBe(
-      "apply-to 'bogus' unrecognised; should be one of: 'queues', 'classic_queues',  " +
-        "'quorum_queues', 'streams', 'exchanges', or 'all'",
+      'the field apply-to has to be all, queues, classic_queues, quorum_queues, streams or exchanges, but is the text "bogus"',
     )
     expect(reason(node, { definition: 'str' })).toBe(
-      'parse error while reading policy definition: <<"str">>. Validator: policy_validator.',
+      'the definition has to be an object with settings, but is the text "str"',
     )
   })
 
@@ -243,7 +252,7 @@ describe('what is refused, in the words of RabbitMQ 4.0.5', () => {
     const node = newNode()
     const definition = { 'dead-letter-exchange': 'x' }
     expect(reason(node, { definition, operator: true })).toBe(
-      '[{<<"dead-letter-exchange">>,<<"x">>}] are not recognised policy settings',
+      'operator policies have no setting dead-letter-exchange',
     )
   })
 
@@ -300,10 +309,10 @@ describe('limits', () => {
     const node = newNode()
     const limits = { 'max-connections': 'x' }
     expect(node.refusal({ op: 'setVhostLimits', vhost: '/', limits })).toBe(
-      'channel 400 Validation failed\n\nmax-connections should be a number, actually was <<"x">>\n',
+      'channel 400 Validation failed\n\nthe limit max-connections has to be a whole number, but is the text "x"\n',
     )
     expect(node.refusal({ op: 'setUserLimits', user: 'guest', limits: { foo: 1 } })).toBe(
-      'channel 400 Unrecognised terms [{<<"foo">>,1}] in user-limits',
+      'channel 400 there is no limit foo: choose max-connections, max-channels or max-publish-rate',
     )
   })
 

@@ -11,8 +11,8 @@ test('other escapes mean what JSON says', () => {
   const body = { text: '\\.\n"\u00e9\\', more: 1 }
   expect(readJsonBody(JSON.stringify(body))).toEqual(body)
   expect(readJsonBody(String.raw`{"text":"\u00e9\/\\."}`)).toEqual({ text: String.raw`é/\.` })
-  expect(() => readJsonBody(String.raw`{"text":"\u00"}`)).toThrow('not_json')
-  expect(() => readJsonBody('{"text":"\\')).toThrow('not_json')
+  expect(() => readJsonBody(String.raw`{"text":"\u00"}`)).toThrow('the body is not JSON')
+  expect(() => readJsonBody('{"text":"\\')).toThrow('the body is not JSON')
 })
 
 test('a body may have only so many values, but any number of commas in a text', () => {

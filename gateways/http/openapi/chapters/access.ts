@@ -1,7 +1,7 @@
 // Describes the endpoints of users, permissions and limits.
 
 import type { Chapter, Operation } from '../operation.ts'
-import { does, lists, listsAll, sets, shows } from '../operation.ts'
+import { conditional, does, lists, listsAll, sets, shows } from '../operation.ts'
 import { allFields, fields, integer, listOf, named, table, text, told } from '../schema.ts'
 
 const patterns = {
@@ -18,6 +18,9 @@ const topicPatterns = {
   read: told(text, 'the same for the binding keys of queues'),
 }
 const limit = fields({ value: told(integer, 'a negative number means no limit') }, ['value'])
+const lockout =
+  'With the header `X-Keep-Administrator: true`, no administrator would be left who can log in'
+const guarded = { refusals: { 412: lockout } }
 const vhostLimits = 'The limits are `max-connections` and `max-queues`.'
 const userLimits = 'The limits are `max-connections` and `max-channels`.'
 
@@ -67,6 +70,7 @@ export const access: Chapter = {
         },
         ['tags'],
       ),
+      { refusals: { 412: `${conditional.refusals?.[412]}. ${lockout}` } },
     ),
     'GET /users/:user/passwords': {
       summary: 'Lists the additional passwords of a user',
@@ -78,9 +82,10 @@ export const access: Chapter = {
         password: told(text, 'without it, a random one is made, and returned once as `password`'),
         expires_at: told({}, 'a time of ISO 8601, or null for never'),
       }),
+      conditional,
     ),
-    'DELETE /users/:user/passwords/:name': does('Deletes an additional password'),
-    'DELETE /users/:user': does('Deletes a user'),
+    'DELETE /users/:user/passwords/:name': does('Deletes an additional password', guarded),
+    'DELETE /users/:user': does('Deletes a user', guarded),
     'POST /users/bulk-delete': does('Deletes several users', {
       body: fields({ users: listOf(text) }, ['users']),
     }),
@@ -104,6 +109,7 @@ export const access: Chapter = {
     'PUT /permissions/:vhost/:user': sets(
       'Sets the permissions of a user in a virtual host',
       allFields(patterns),
+      conditional,
     ),
     'DELETE /permissions/:vhost/:user': does('Takes a user all permissions in a virtual host'),
     'GET /topic-permissions': listsAll('Lists topic permissions', named('TopicPermission')),
@@ -118,6 +124,7 @@ export const access: Chapter = {
     'PUT /topic-permissions/:vhost/:user': sets(
       'Sets which routing keys a user may use with a topic exchange',
       allFields(topicPatterns),
+      conditional,
     ),
     ...topicPermissionsAt('/topic-permissions/:vhost/:user', 'in a virtual host'),
     ...topicPermissionsAt('/topic-permissions/:vhost/:user/:exchange', 'for an exchange'),
@@ -126,6 +133,7 @@ export const access: Chapter = {
     'PUT /vhost-limits/:vhost/:name': does('Sets a limit of a virtual host', {
       description: vhostLimits,
       body: limit,
+      ...conditional,
     }),
     'DELETE /vhost-limits/:vhost/:name': does('Takes a limit of a virtual host away'),
     'GET /user-limits': lists('Lists the limits of users', limitsOf('user')),
@@ -135,6 +143,7 @@ export const access: Chapter = {
     'PUT /user-limits/:user/:name': does('Sets a limit of a user', {
       description: userLimits,
       body: limit,
+      ...conditional,
     }),
     'DELETE /user-limits/:user/:name': does('Takes a limit of a user away'),
   },

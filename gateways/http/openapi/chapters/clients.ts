@@ -48,6 +48,7 @@ export const clients: Chapter = {
       user: text,
       vhost: text,
       state: text,
+      condition: told(text, 'as `state`, or `prefetch_full` while its consumers can get no more'),
       connection_details: table,
       prefetch_count: integer,
       consumer_count: integer,

@@ -62,6 +62,7 @@ export const queues: Chapter = {
         exclusive: flag,
         arguments: table,
         state: told(text, '`running` or `paused`'),
+        condition: told(text, 'as `state`, or `no_consumer` while messages wait for one'),
         node: text,
         policy: orNull(text),
         operator_policy: orNull(text),

@@ -1,7 +1,7 @@
 // Describes the endpoints of virtual hosts, policies, parameters and definitions.
 
 import type { Chapter, Operation } from '../operation.ts'
-import { does, lists, listsAll, sets, shows } from '../operation.ts'
+import { conditional, does, lists, listsAll, sets, shows } from '../operation.ts'
 import type { Schema } from '../schema.ts'
 import {
   allFields,
@@ -88,6 +88,7 @@ export const settings: Chapter = {
         protected_from_deletion: flag,
         tracing: told(flag, 'whether copies of all messages go to `amq.rabbitmq.trace`'),
       }),
+      conditional,
     ),
     'DELETE /vhosts/:vhost': does('Deletes a virtual host with all that is in it', {
       refusals: { 412: 'It is protected from deletion' },
@@ -99,6 +100,31 @@ export const settings: Chapter = {
     ),
     ...policiesAt('/policies', 'policy', 'policies'),
     ...policiesAt('/operator-policies', 'operator policy', 'operator policies'),
+    'GET /policy-matches/:vhost': lists(
+      'Lists the queues and exchanges that a policy matches, and whether they get it',
+      allFields({
+        name: text,
+        kind: oneOf('queue', 'exchange'),
+        type: text,
+        applies: flag,
+        reason: told(orNull(text), 'why it does not get the policy'),
+      }),
+      {
+        description: 'With `pattern`, the policy need not exist. Nothing is changed.',
+        query: {
+          policy: told(text, 'the name of the policy'),
+          operator: told(flag, 'whether it is an operator policy'),
+          applies: told(flag, 'only those that get it, or only the others'),
+          pattern: told(text, 'in place of its own'),
+          'apply-to': told(text, 'in place of its own'),
+          priority: told(integer, 'in place of its own'),
+          keys: told(
+            text,
+            'the keys of its definition with commas between them, in place of its own',
+          ),
+        },
+      },
+    ),
     'GET /parameters': lists('Lists parameters', named('Parameter')),
     'GET /parameters/:component': lists('Lists the parameters of a component', named('Parameter')),
     'GET /parameters/:component/:vhost': lists(
@@ -106,11 +132,11 @@ export const settings: Chapter = {
       named('Parameter'),
     ),
     'GET /parameters/:component/:vhost/:name': shows('Shows a parameter', named('Parameter')),
-    'PUT /parameters/:component/:vhost/:name': sets('Sets a parameter', value),
+    'PUT /parameters/:component/:vhost/:name': sets('Sets a parameter', value, conditional),
     'DELETE /parameters/:component/:vhost/:name': does('Deletes a parameter'),
     'GET /global-parameters': lists('Lists global parameters', named('GlobalParameter')),
     'GET /global-parameters/:name': shows('Shows a global parameter', named('GlobalParameter')),
-    'PUT /global-parameters/:name': sets('Sets a global parameter', value),
+    'PUT /global-parameters/:name': sets('Sets a global parameter', value, conditional),
     'DELETE /global-parameters/:name': does('Deletes a global parameter'),
     ...definitionsAt('/definitions', 'everything that is declared'),
     ...definitionsAt('/all-configuration', 'everything that is declared'),
@@ -157,7 +183,7 @@ function policiesAt(path: string, one: string, many: string): Record<string, Ope
         },
         ['pattern', 'definition'],
       ),
-      { rights },
+      { rights, ...conditional },
     ),
     [`DELETE ${path}/:vhost/:name`]: does(`Deletes a ${one}`, { rights }),
   }

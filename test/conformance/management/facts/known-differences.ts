@@ -112,7 +112,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     group: 'refusals',
     subject: 'Texts of refusals',
     rabbitmq: 'terms of Erlang, and lists of them',
-    warren: 'the same texts where they are sentences, else our own',
+    warren: 'sentences that name the wrong field, or the missing permission',
     reason: 'they are for people; `error` and the status are the same',
     where: /^reason(?:\.\d+)?$/,
   },
