@@ -226,16 +226,17 @@ async function errorOf(response: Response): Promise<RequestError> {
   return new RequestError(response.status, String(error), text)
 }
 
-/** Reasons are sentences, or the parts of one of RabbitMQ's error terms. */
+/** A reason as sentences. The API has a line for each of several problems, below a heading. */
 function textOfReason(reason: unknown): string {
-  const text = [reason]
-    .flat()
-    .map(String)
-    // In a sentence, underscores belong to names.
-    .map((part) => (part.includes(' ') ? part : part.replaceAll('_', ' ')))
-    .join(': ')
-    .trim()
-  if (text === '') return ''
-  const sentence = `${text.charAt(0).toUpperCase()}${text.slice(1)}`
-  return /[.!?]$/.test(sentence) ? sentence : `${sentence}.`
+  const lines = String(reason)
+    .replace(/^Validation failed\n/, '')
+    .split('\n')
+  return (
+    lines
+      .filter((line) => line.trim() !== '')
+      // The name of a field, such as `src-uri`, stays as it is typed.
+      .map((line) => line.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase()))
+      .map((line) => (/[.!?:]$/.test(line) ? line : `${line}.`))
+      .join(' ')
+  )
 }

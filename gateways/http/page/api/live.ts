@@ -135,8 +135,9 @@ export async function change<T = unknown>(
   method: Exclude<Method, 'GET'>,
   path: string,
   body?: unknown,
+  headers?: Headers,
 ): Promise<T> {
-  const answer = await request<T>(method, path, body)
+  const answer = await request<T>(method, path, body, undefined, headers)
   void refresh()
   return answer
 }

@@ -55,6 +55,7 @@ export interface Queue extends QueueTotals {
   readonly exclusive: boolean
   readonly arguments: Arguments
   readonly state: 'running' | 'paused'
+  readonly condition: 'no_consumer' | 'paused' | 'running'
   readonly policy?: string | null
   readonly operator_policy?: string | null
   readonly effective_policy_definition: Arguments
@@ -167,7 +168,7 @@ export interface Channel {
   readonly number: number
   readonly user: string
   readonly vhost: string
-  readonly state: 'running' | 'flow'
+  readonly condition: 'flow' | 'prefetch_full' | 'running'
   readonly connection_details: { readonly name: string; readonly user_provided_name?: string }
   /** That of each consumer; 0: no limit. */
   readonly prefetch_count: number

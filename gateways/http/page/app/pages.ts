@@ -56,7 +56,7 @@ export const pages: readonly PageRoute[] = [
   { address: 'policies/:vhost/:name', Page: PolicyPage },
   { address: 'traces', Page: TracesPage, isOpen: isAdministrator },
   { address: 'traces/:vhost/:name', Page: TracePage, isOpen: isAdministrator },
-  { address: 'limits', Page: LimitsPage, isOpen: isAdministrator },
+  { address: 'limits', Page: LimitsPage },
   { address: 'parameters', Page: ParametersPage, isOpen: () => may('policymaker') },
   { address: 'feature-flags', Page: FeaturesPage },
   { address: 'definitions', Page: DefinitionsPage, isOpen: isAdministrator },

@@ -26,45 +26,31 @@ export function ArgumentList({ values }: { readonly values: Arguments }): VNode 
 
 const types = ['String', 'Number', 'Boolean', 'List or table'] as const
 
+/** Names that are offered, each with the type that its value has. */
+export type KnownArguments = Readonly<Record<string, (typeof types)[number]>>
+
 interface FieldProps {
   readonly name: string
   readonly label?: string
-  /** Names that are offered. */
-  readonly known?: readonly string[]
+  readonly known?: KnownArguments
 }
 
 /** Rows of name, value and type in a form; `argumentsIn` reads them. */
-export function ArgumentsField({ known = [], label = 'Arguments', name }: FieldProps): VNode {
+export function ArgumentsField({ known = {}, label = 'Arguments', name }: FieldProps): VNode {
   const [rows, setRows] = useState<readonly number[]>([])
   return (
     <fieldset class="arguments">
       <legend>{label}</legend>
       {rows.map((row) => (
-        <div key={row} class="argument">
-          <input
-            name={`${name}.name`}
-            aria-label="Name"
-            placeholder="name"
-            list={`${name}-known`}
-          />
-          <input name={`${name}.value`} aria-label="Value" placeholder="value" />
-          <select name={`${name}.type`} aria-label="Type">
-            {types.map((type) => (
-              <option key={type}>{type}</option>
-            ))}
-          </select>
-          <button
-            type="button"
-            class="button bare"
-            aria-label="Remove"
-            onClick={() => setRows(rows.filter((each) => each !== row))}
-          >
-            ✕
-          </button>
-        </div>
+        <ArgumentRow
+          key={row}
+          name={name}
+          known={known}
+          onRemove={() => setRows(rows.filter((each) => each !== row))}
+        />
       ))}
       <datalist id={`${name}-known`}>
-        {known.map((each) => (
+        {Object.keys(known).map((each) => (
           <option key={each} value={each} />
         ))}
       </datalist>
@@ -76,6 +62,44 @@ export function ArgumentsField({ known = [], label = 'Arguments', name }: FieldP
         Add
       </button>
     </fieldset>
+  )
+}
+
+interface RowProps {
+  readonly name: string
+  readonly known: KnownArguments
+  onRemove(): void
+}
+
+/** The type follows the name, until somebody chooses one. */
+function ArgumentRow({ known, name, onRemove }: RowProps): VNode {
+  const [typed, setTyped] = useState('')
+  const [chosen, setChosen] = useState<string>()
+  const usual = Object.hasOwn(known, typed) ? known[typed] : 'String'
+  return (
+    <div class="argument">
+      <input
+        name={`${name}.name`}
+        aria-label="Name"
+        placeholder="name"
+        list={`${name}-known`}
+        onInput={(event) => setTyped(event.currentTarget.value)}
+      />
+      <input name={`${name}.value`} aria-label="Value" placeholder="value" />
+      <select
+        name={`${name}.type`}
+        aria-label="Type"
+        value={chosen ?? usual}
+        onChange={(event) => setChosen(event.currentTarget.value)}
+      >
+        {types.map((type) => (
+          <option key={type}>{type}</option>
+        ))}
+      </select>
+      <button type="button" class="button bare" aria-label="Remove" onClick={onRemove}>
+        ✕
+      </button>
+    </div>
   )
 }
 

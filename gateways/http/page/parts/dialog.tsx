@@ -7,6 +7,12 @@ import { visible } from './name.tsx'
 
 const fields = 'input:not([type=hidden]), select, textarea'
 
+/** One begins with the first field, and not with the button that closes the dialog. */
+export function focusFirstField(): void {
+  const inner = [...document.querySelectorAll('dialog[open]')].at(-1)
+  inner?.querySelector<HTMLElement>(fields)?.focus()
+}
+
 interface DialogProps {
   readonly title: string
   onClose(): void
@@ -18,19 +24,11 @@ export function Dialog({ children, onClose, title }: DialogProps): VNode {
   const id = useId()
   useEffect(() => {
     element.current?.showModal()
-    // One begins with the first field, and not with the button that closes the dialog.
-    element.current?.querySelector<HTMLElement>(fields)?.focus()
+    focusFirstField()
   }, [])
   return (
-    // biome-ignore lint/a11y/useKeyWithClickEvents: the Escape key closes every dialog.
-    <dialog
-      ref={element}
-      aria-labelledby={id}
-      onClose={onClose}
-      onClick={(event) => {
-        if (event.target === element.current) onClose()
-      }}
-    >
+    // By `closedby`, a click outside closes it, but not a selection of text that ends there.
+    <dialog ref={element} aria-labelledby={id} closedby="any" onClose={onClose}>
       <div class="dialog">
         <header>
           <h2 id={id}>{visible(title)}</h2>

@@ -16,6 +16,7 @@ interface Props {
   readonly value?: string
   /** What one has to know if there is no such queue or exchange yet. */
   readonly missing?: string
+  onText?(text: string): void
 }
 
 /** Permissions call the exchange without a name so. */
@@ -23,7 +24,8 @@ const defaultExchange = 'amq.default'
 const offeredMax = 50
 const typingMs = 200
 
-export function ObjectField({ kind, label, missing, name, value = '', vhost }: Props): VNode {
+export function ObjectField(props: Props): VNode {
+  const { kind, label, missing, name, onText, value = '', vhost } = props
   const id = useId()
   const [text, setText] = useState(value)
   const settled = useSettled(text)
@@ -48,7 +50,10 @@ export function ObjectField({ kind, label, missing, name, value = '', vhost }: P
         name={name}
         value={value}
         list={id}
-        onText={setText}
+        onText={(typed) => {
+          setText(typed)
+          onText?.(typed)
+        }}
         isRequired
         hint={isMissing ? `There is no ${kind} ${settled} yet. ${missing ?? ''}` : ''}
       />

@@ -16,7 +16,7 @@ import { Figure, PageHeader, Section } from '../../parts/section.tsx'
 import { Table } from '../../parts/table.tsx'
 import { consumerColumns } from '../queues/consumers.tsx'
 import { prefetchText } from './columns.tsx'
-import { ChannelState, holdsWholePrefetch } from './state.tsx'
+import { ChannelState } from './state.tsx'
 
 export function ChannelPage({ names }: PageProps): VNode | null {
   const { name = '' } = names
@@ -59,7 +59,9 @@ function ChannelFigures({ channel }: { readonly channel: Channel }): VNode {
       <Figure
         label="Unacked"
         value={count(channel.messages_unacknowledged)}
-        note={holdsWholePrefetch(channel) ? 'the whole prefetch' : 'are with its consumers'}
+        note={
+          channel.condition === 'prefetch_full' ? 'the whole prefetch' : 'are with its consumers'
+        }
       />
       <Figure
         label="Prefetch"

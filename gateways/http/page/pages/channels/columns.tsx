@@ -17,15 +17,16 @@ export const channelColumns: readonly Column<Channel>[] = [
   { field: 'vhost', title: 'Virtual host', width: 120, show: ({ vhost }) => <Name text={vhost} /> },
   { field: 'user', title: 'User', width: 100, show: ({ user }) => <Name text={user} /> },
   {
-    field: 'state',
+    field: 'condition',
     title: 'State',
     width: 144,
-    needs: ['global_prefetch_count', 'message_stats.ack_details.rate'],
+    needs: ['message_stats.ack_details.rate'],
     show: (channel) => <ChannelState channel={channel} />,
   },
   number('messages_unacknowledged', 'Unacked', 86),
   {
     ...number('prefetch_count', 'Prefetch', 86),
+    needs: ['global_prefetch_count'],
     show: prefetchText,
   },
   number('consumer_count', 'Consumers', 106),

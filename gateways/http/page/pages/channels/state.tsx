@@ -15,10 +15,10 @@ export function ChannelState({ channel }: { readonly channel: Channel }): VNode 
 }
 
 function stateOf(channel: Channel): readonly [tone: Tone, text: string, title: string] {
-  if (channel.state === 'flow') {
+  if (channel.condition === 'flow') {
     return ['warning', 'flow', 'It publishes faster than the broker takes messages']
   }
-  if (holdsWholePrefetch(channel)) {
+  if (channel.condition === 'prefetch_full') {
     return channel.message_stats?.ack_details?.rate
       ? ['good', 'prefetch full', 'It has as many messages as it may have, and works on them']
       : [
@@ -28,17 +28,4 @@ function stateOf(channel: Channel): readonly [tone: Tone, text: string, title: s
         ]
   }
   return ['good', 'running', 'Messages come and go']
-}
-
-/** Whether its consumers can get nothing more before they acknowledge something. */
-export function holdsWholePrefetch(channel: Channel): boolean {
-  const held = channel.messages_unacknowledged
-  const { consumer_count: consumers, global_prefetch_count: shared } = channel
-  if (held === 0 || consumers === 0) return false
-  if (shared > 0 && held >= shared) return true
-  // The page of one channel knows what was agreed with each consumer.
-  const each = channel.consumer_details?.map((consumer) => consumer.prefetch_count) ?? [
-    channel.prefetch_count * consumers,
-  ]
-  return !each.includes(0) && held >= each.reduce((sum, prefetch) => sum + prefetch, 0)
 }

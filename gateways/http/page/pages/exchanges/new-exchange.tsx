@@ -5,6 +5,7 @@ import { useState } from 'preact/hooks'
 import { pathOf } from '../../api/client.ts'
 import { change } from '../../api/live.ts'
 import { go, link } from '../../app/router.ts'
+import type { KnownArguments } from '../../parts/arguments.tsx'
 import { ArgumentsField, argumentsIn } from '../../parts/arguments.tsx'
 import type { DeclareProps } from '../../parts/declare-button.tsx'
 import { CheckField, Form, SelectField, TextField, textIn } from '../../parts/form.tsx'
@@ -26,13 +27,13 @@ const specialTypes = [
   ['x-message-deduplication', 'Deduplication: drops messages that came before'],
 ] as const
 
-const knownArguments = [
-  'alternate-exchange',
-  'hash-header',
-  'hash-property',
-  'x-cache-size',
-  'x-cache-ttl',
-]
+const knownArguments: KnownArguments = {
+  'alternate-exchange': 'String',
+  'hash-header': 'String',
+  'hash-property': 'String',
+  'x-cache-size': 'Number',
+  'x-cache-ttl': 'Number',
+}
 
 export function NewExchange({ onDone, vhosts }: DeclareProps): VNode {
   const [type, setType] = useState('direct')

@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact'
 import { pathOf } from '../../api/client.ts'
+import { add, replace } from '../../api/conditions.ts'
 import { change, useLive } from '../../api/live.ts'
 import { DialogButton } from '../../parts/dialog.tsx'
 import { Form, TextField, textIn } from '../../parts/form.tsx'
@@ -98,6 +99,6 @@ export async function saveLimits(
     const path = `${kind}-limits/${pathOf(name, limit)}`
     if (text === (before[limit]?.toString() ?? '')) continue
     if (text === '') await change('DELETE', path)
-    else await change('PUT', path, { value: Number(text) })
+    else await (limit in before ? replace : add)(path, { value: Number(text) })
   }
 }

@@ -2,6 +2,8 @@
 
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { may } from '../../api/access.ts'
+import { pathOf, session } from '../../api/client.ts'
 import { useLive } from '../../api/live.ts'
 import type { Page } from '../../api/types.ts'
 import { link } from '../../app/router.ts'
@@ -37,41 +39,60 @@ export function LimitsPage(): VNode {
 }
 
 function LimitList({ kind }: { readonly kind: Kind }): VNode {
+  const mayChange = may('administrator')
+  // Only administrators may list the limits of all users.
+  const isOwn = kind === 'user' && !mayChange
   const { data, error } = useLive<readonly ({ readonly value: Limits } & Record<Kind, string>)[]>(
-    `${kind}-limits`,
+    isOwn ? `user-limits/${pathOf(session.value?.user.name ?? '')}` : `${kind}-limits`,
   )
   const limited = data?.map((each) => ({ name: each[kind], limits: each.value })) ?? []
   const { noun, title } = words[kind]
   return (
     <Section
-      title={title}
+      title={isOwn ? 'Your limits' : title}
       acts={
-        <DialogButton label={`Limit a ${noun.toLowerCase()}`}>
-          {(close) => <NewLimits kind={kind} limited={limited} onDone={close} />}
-        </DialogButton>
+        mayChange && (
+          <DialogButton label={`Limit a ${noun.toLowerCase()}`}>
+            {(close) => <NewLimits kind={kind} limited={limited} onDone={close} />}
+          </DialogButton>
+        )
       }
     >
       <ErrorNotice error={error} />
-      {data !== undefined && limited.length === 0 && <p class="quiet">None has limits.</p>}
+      {data !== undefined && limited.length === 0 && <p class="quiet">There are none.</p>}
       {limited.length > 0 && (
-        <Table label={title} items={limited} columns={columnsOf(kind)} keyOf={({ name }) => name} />
+        <Table
+          label={title}
+          items={limited}
+          columns={columnsOf(kind, mayChange)}
+          keyOf={({ name }) => name}
+        />
       )}
     </Section>
   )
 }
 
-function columnsOf(kind: Kind): readonly Column<Limited>[] {
+function columnsOf(kind: Kind, mayChange: boolean): readonly Column<Limited>[] {
   const { list, noun } = words[kind]
+  const acts: Column<Limited> = {
+    field: '',
+    title: 'Change',
+    width: 120,
+    show: ({ limits, name }) => <LimitsButton kind={kind} name={name} limits={limits} />,
+  }
   return [
     {
       field: 'name',
       title: noun,
       width: 200,
-      show: ({ name }) => (
-        <a href={link(list, name)}>
+      show: ({ name }) =>
+        !mayChange ? (
           <Name text={name} />
-        </a>
-      ),
+        ) : (
+          <a href={link(list, name)}>
+            <Name text={name} />
+          </a>
+        ),
     },
     ...Object.entries(limitNames[kind]).map(
       ([limit, title]): Column<Limited> => ({
@@ -82,12 +103,7 @@ function columnsOf(kind: Kind): readonly Column<Limited>[] {
         show: ({ limits }) => count(limits[limit]) || 'no limit',
       }),
     ),
-    {
-      field: '',
-      title: 'Change',
-      width: 120,
-      show: ({ limits, name }) => <LimitsButton kind={kind} name={name} limits={limits} />,
-    },
+    ...(mayChange ? [acts] : []),
   ]
 }
 

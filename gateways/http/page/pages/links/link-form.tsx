@@ -2,8 +2,7 @@
 
 import type { ComponentChildren, VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import { pathOf, request } from '../../api/client.ts'
-import { change } from '../../api/live.ts'
+import { add, replace } from '../../api/conditions.ts'
 import type { Arguments } from '../../api/types.ts'
 import { Form, TextField, textIn } from '../../parts/form.tsx'
 import { VhostField } from '../../parts/vhost-field.tsx'
@@ -22,24 +21,17 @@ export interface LinkFormProps {
 type Props = LinkFormProps & { onDone(): void }
 
 export function AddForm({ children, complete, component, onDone }: Props): VNode {
-  const add = async (fields: FormData): Promise<void> => {
+  const save = async (fields: FormData): Promise<void> => {
     const [name, vhost] = [textIn(fields, 'name'), textIn(fields, 'vhost')]
-    const others = await request<Parameter[]>(
-      'GET',
-      `parameters/${pathOf(component, vhost)}?columns=name`,
-    )
-    // The API would replace it without a word.
-    if (others.some((other) => other.name === name))
-      throw new Error(`${name} exists already. Change it, or choose another name.`)
     for (const each of ['name', 'vhost']) fields.delete(each)
     const value = withChanges({}, new FormData(), fields)
-    await change('PUT', parameterPath({ component, name, vhost }), {
+    await add(parameterPath({ component, name, vhost }), {
       value: complete?.(value, vhost) ?? value,
     })
     onDone()
   }
   return (
-    <Form verb="Add" act={add}>
+    <Form verb="Add" act={save}>
       <VhostField />
       <TextField label="Name" name="name" isRequired />
       {children}
@@ -58,7 +50,7 @@ export function ChangeForm(props: Props & { readonly parameter: Parameter }): VN
   }, [])
   const save = async (fields: FormData): Promise<void> => {
     const value = withChanges(stored, before.current, fields)
-    await change('PUT', `${parameterPath(parameter)}?secrets=masked`, {
+    await replace(`${parameterPath(parameter)}?secrets=masked`, {
       value: complete?.(value, parameter.vhost ?? '/') ?? value,
     })
     onDone()

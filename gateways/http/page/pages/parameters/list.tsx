@@ -1,11 +1,9 @@
 // Runtime parameters: those of virtual hosts, which belong to a component, and global ones.
 
 import type { VNode } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
-import type { RequestError } from '../../api/client.ts'
-import { request } from '../../api/client.ts'
 import { change, useLive } from '../../api/live.ts'
 import type { Column } from '../../parts/columns.ts'
+import { Current } from '../../parts/current.tsx'
 import { ConfirmButton, DialogButton } from '../../parts/dialog.tsx'
 import { Name } from '../../parts/name.tsx'
 import { EmptyState, ErrorNotice } from '../../parts/notice.tsx'
@@ -112,12 +110,11 @@ function ChangeForm({
   readonly path: string
   onDone(): void
 }): VNode {
-  const [parameter, setParameter] = useState<Parameter>()
-  const [error, setError] = useState<RequestError>()
-  useEffect(() => {
-    request<Parameter>('GET', `${path}?secrets=masked`).then(setParameter, setError)
-  }, [path])
-  return parameter === undefined ? <ErrorNotice error={error} /> : form({ parameter, onDone })
+  return (
+    <Current<Parameter> path={`${path}?secrets=masked`}>
+      {(parameter) => form({ parameter, onDone })}
+    </Current>
+  )
 }
 
 /** These have pages of their own. */

@@ -1,7 +1,7 @@
 // Sets a parameter.
 
 import type { VNode } from 'preact'
-import { change } from '../../api/live.ts'
+import { add, replace } from '../../api/conditions.ts'
 import { Form, SelectField, TextArea, TextField, textIn } from '../../parts/form.tsx'
 import { VhostField } from '../../parts/vhost-field.tsx'
 import type { Parameter } from './types.ts'
@@ -30,7 +30,8 @@ export function ParameterForm({ isGlobal = false, onDone, parameter }: Props): V
     const place = isGlobal
       ? {}
       : { component: textIn(fields, 'component'), vhost: textIn(fields, 'vhost') }
-    await change('PUT', parameterPath(parameter ?? { name, ...place }), { value })
+    const put = parameter === undefined ? add : replace
+    await put(parameterPath(parameter ?? { name, ...place }), { value })
     onDone()
   }
   return (

@@ -4,7 +4,7 @@ import type { VNode } from 'preact'
 import { useId } from 'preact/hooks'
 import { textIn } from '../../parts/form.tsx'
 import type { Setting } from './settings.ts'
-import { settings, targetsOf } from './settings.ts'
+import { applyTo, settings } from './settings.ts'
 
 export type Definition = Readonly<Record<string, unknown>>
 
@@ -12,13 +12,14 @@ interface Props {
   readonly definition: Definition
   readonly keys: readonly string[]
   onKeys(keys: readonly string[]): void
-  readonly applyTo: string
+  /** The policy's `apply-to`. */
+  readonly applied: string
   readonly isOperator: boolean
 }
 
 export function DefinitionField(props: Props): VNode {
-  const { applyTo, definition, isOperator, keys, onKeys } = props
-  const targets = targetsOf(applyTo, [])
+  const { applied, definition, isOperator, keys, onKeys } = props
+  const targets = applyTo[applied]?.targets ?? []
   const offered = settings.filter(
     (setting) =>
       !keys.includes(setting.key) &&
@@ -99,7 +100,8 @@ function Control({ id, name, type, value }: ControlProps): VNode {
   if (type === 'number') {
     return <input {...field} type="number" step="any" defaultValue={textOf(value)} required />
   }
-  if (type === 'text') return <input {...field} defaultValue={textOf(value)} required />
+  if (isText(type))
+    return <input {...field} defaultValue={textOf(value)} required={type === 'text'} />
   const options = type === 'yes' ? ['true', 'false'] : type
   return (
     <select {...field}>
@@ -110,6 +112,10 @@ function Control({ id, name, type, value }: ControlProps): VNode {
       ))}
     </select>
   )
+}
+
+function isText(type: Setting['type'] | undefined): type is 'text' | 'textOrEmpty' {
+  return type === 'text' || type === 'textOrEmpty'
 }
 
 function textOf(value: unknown): string {
@@ -126,7 +132,7 @@ export function definitionIn(fields: FormData, keys: readonly string[]): Definit
     keys.map((key) => {
       const text = textIn(fields, fieldName(key))
       const type = settings.find((setting) => setting.key === key)?.type
-      return [key, type === 'text' || Array.isArray(type) ? text : parsed(key, text)]
+      return [key, isText(type) || Array.isArray(type) ? text : parsed(key, text)]
     }),
   )
 }

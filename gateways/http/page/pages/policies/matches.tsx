@@ -1,108 +1,140 @@
-// What a policy would apply to, while one writes it.
+// What a policy applies to, or would apply to while one writes it. The broker says so.
 
 import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
 import { pathOf } from '../../api/client.ts'
+import type { Live } from '../../api/live.ts'
 import { useLive } from '../../api/live.ts'
-import { regexOf } from '../../api/own-permissions.ts'
 import type { Page } from '../../api/types.ts'
-import { Name } from '../../parts/name.tsx'
-import { counted } from '../../parts/numbers.ts'
+import { link } from '../../app/router.ts'
+import { Name, visible } from '../../parts/name.tsx'
+import { count, counted } from '../../parts/numbers.ts'
 import { useSettled } from '../../parts/object-field.tsx'
-import type { Target } from './settings.ts'
 import type { Policy, PolicyKind } from './types.ts'
 
 interface Props {
-  /** As it would be, without what it sets. */
-  readonly policy: Omit<Policy, 'definition'>
   readonly kind: PolicyKind
-  /** To what it can apply. */
-  readonly targets: readonly Target[]
-  /** Whether it is set already, and not only thought of. */
-  readonly isThere?: boolean
+  readonly policy: Pick<Policy, 'vhost' | 'name' | 'apply-to'>
+  /** What a form has at the moment; undefined: the policy as it is set. */
+  readonly draft?: Pick<Policy, 'pattern' | 'priority'> & { readonly keys: readonly string[] }
 }
 
-interface Candidate {
+interface Match {
   readonly name: string
-  readonly type: string
-  readonly policy?: string | null
-  readonly operator_policy?: string | null
+  readonly kind: 'queue' | 'exchange'
+  /** Why it does not get the policy. */
+  readonly reason: string | null
 }
 
-/** As many as the API gives at once. */
-const pageSize = 500
-const shownMax = 12
+interface Matches extends Live<Page<Match>> {
+  readonly page: number
+  turnTo(page: number): void
+}
 
-export function PolicyMatches({ isThere = false, kind, policy, targets }: Props): VNode | null {
-  const { vhost } = policy
-  const pattern = useSettled(policy.pattern)
-  const regex = regexOf(pattern)
-  const isAsked = pattern !== '' && regex !== undefined
-  const { data: others = [] } = useLive<readonly Policy[]>(`${kind}/${pathOf(vhost)}`)
-  const hasQueues = targets.some((target) => target !== 'exchange')
-  const queues = useLive<Page<Candidate>>(
-    isAsked && hasQueues ? pathFor('queues', vhost, pattern) : undefined,
-  )
-  const exchanges = useLive<Page<Candidate>>(
-    isAsked && targets.includes('exchange') ? pathFor('exchanges', vhost, pattern) : undefined,
-  )
-  if (pattern === '') return null
-  if (regex === undefined) return <p class="matches">The pattern is no regular expression yet.</p>
-  const found = [
-    ...(queues.data?.items.filter(({ type }) => targets.some((each) => each === type)) ?? []),
-    ...(exchanges.data?.items.filter(({ name }) => name !== '') ?? []),
-  ].filter(({ name }) => regex.test(name))
-  const applied = found.filter((candidate) => !isKept(candidate, policy, others, kind))
-  const isMore = [queues, exchanges].some(({ data }) => (data?.filtered_count ?? 0) > pageSize)
-  const kept = found.length - applied.length
+const pageSize = 30
+
+export function PolicyMatches({ draft, kind, policy }: Props): VNode | null {
+  const { 'apply-to': applied, name, vhost } = policy
+  const query = new URLSearchParams({
+    policy: name,
+    operator: String(kind === 'operator-policies'),
+    ...(draft && {
+      pattern: draft.pattern,
+      'apply-to': applied,
+      priority: String(draft.priority),
+      keys: draft.keys.join(','),
+    }),
+  })
+  const path = useSettled(`policy-matches/${pathOf(vhost)}?${query}`)
+  const getting = useMatches(`${path}&applies=true`)
+  const others = useMatches(getting.error ? undefined : `${path}&applies=false`)
+  const total = getting.data?.total_count
+  const left = others.data?.total_count ?? 0
+  // A link would leave the form.
+  const linkedIn = draft === undefined ? vhost : undefined
+  const noun = applied === 'all' ? 'object' : applied === 'exchanges' ? 'exchange' : 'queue'
   return (
-    <div class="matches" role="status">
-      <p>
-        {applied.length === 0
-          ? `Nothing that is there now ${isThere ? 'has' : 'would get'} this policy.`
-          : `${isThere ? 'Applies' : 'Would apply'} to ${isMore ? 'more than ' : ''}${counted(applied.length, nounOf(targets))}.`}
-        {kept === 1 && ' One more matches, but keeps a policy that comes first.'}
-        {kept > 1 && ` ${kept} more match, but keep a policy that comes first.`}
+    <div class="matches">
+      <p role="status">
+        {getting.error
+          ? visible(getting.error.message)
+          : summaryOf(total, noun, draft === undefined)}
       </p>
-      <ul>
-        {applied.slice(0, shownMax).map(({ name, type }) => (
-          <li key={`${type} ${name}`}>
-            <Name text={name} />
-          </li>
-        ))}
-        {applied.length > shownMax && <li>…</li>}
-      </ul>
+      <MatchList matches={getting} linkedIn={linkedIn} />
+      {left > 0 && (
+        <details>
+          <summary>
+            {left === 1 ? 'One more matches, but does' : `${count(left)} more match, but do`} not
+            get it.
+          </summary>
+          <MatchList matches={others} linkedIn={linkedIn} />
+        </details>
+      )}
     </div>
   )
 }
 
-/** Whether it has another policy that comes first: at most one applies. */
-function isKept(
-  candidate: Candidate,
-  policy: Omit<Policy, 'definition'>,
-  others: readonly Policy[],
-  kind: PolicyKind,
-): boolean {
-  const name = kind === 'policies' ? candidate.policy : candidate.operator_policy
-  const current = others.find((other) => other.name === name)
-  if (current === undefined || current.name === policy.name) return false
-  return current.priority === policy.priority
-    ? current.name < policy.name
-    : current.priority > policy.priority
+function summaryOf(total: number | undefined, noun: string, isSet: boolean): string {
+  if (total === undefined) return '…'
+  if (total === 0) return `Nothing that is there now ${isSet ? 'has' : 'would get'} this policy.`
+  return `${isSet ? 'Applies' : 'Would apply'} to ${counted(total, noun)}.`
 }
 
-function pathFor(list: 'queues' | 'exchanges', vhost: string, pattern: string): string {
-  const query = new URLSearchParams({
-    page: '1',
-    page_size: String(pageSize),
-    columns: 'name,type,policy,operator_policy',
-    sort: 'name',
-    // The API's filter knows no look-ahead behind its own beginning.
-    ...(pattern.startsWith('^(?') ? {} : { name: pattern, use_regex: 'true' }),
-  })
-  return `${list}/${pathOf(vhost)}?${query}`
+/** Another list begins with its first page, and so does one that has become too short. */
+function useMatches(path: string | undefined): Matches {
+  const [turned, setTurned] = useState({ path, page: 1 })
+  const page = turned.path === path ? turned.page : 1
+  const turnTo = (to: number): void => setTurned({ path, page: to })
+  const live = useLive<Page<Match>>(path && `${path}&page=${page}&page_size=${pageSize}`)
+  if (live.error?.code === 'page_out_of_range') turnTo(1)
+  return { ...live, page, turnTo }
 }
 
-function nounOf(targets: readonly Target[]): string {
-  if (!targets.includes('exchange')) return 'queue'
-  return targets.length === 1 ? 'exchange' : 'object'
+interface ListProps {
+  readonly matches: Matches
+  /** The virtual host in which names lead to their pages; undefined: they are no links. */
+  readonly linkedIn: string | undefined
+}
+
+function MatchList({ linkedIn, matches }: ListProps): VNode | null {
+  const { data, page, turnTo } = matches
+  if (data === undefined || data.total_count === 0) return null
+  const pageCount = Math.ceil(data.total_count / pageSize)
+  const turner = (label: string, to: number): VNode => (
+    <button
+      type="button"
+      class="button small"
+      disabled={to < 1 || to > pageCount}
+      onClick={() => turnTo(to)}
+    >
+      {label}
+    </button>
+  )
+  return (
+    <>
+      <ul>
+        {data.items.map(({ kind, name, reason }) => (
+          <li key={`${kind} ${name}`}>
+            {linkedIn === undefined ? (
+              <Name text={name} />
+            ) : (
+              <a href={link(`${kind}s`, linkedIn, name)}>
+                <Name text={name} />
+              </a>
+            )}
+            {reason !== null && <span class="quiet"> ({visible(reason)})</span>}
+          </li>
+        ))}
+      </ul>
+      {pageCount > 1 && (
+        <p class="badges">
+          {turner('Previous', page - 1)}
+          <span>
+            Page {count(page)} of {count(pageCount)}
+          </span>
+          {turner('Next', page + 1)}
+        </p>
+      )}
+    </>
+  )
 }

@@ -3,13 +3,13 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { pathOf } from '../../api/client.ts'
-import { change } from '../../api/live.ts'
+import { add, replace } from '../../api/conditions.ts'
 import { useVhosts } from '../../app/vhosts.ts'
 import { Form, SelectField, TextField, textIn } from '../../parts/form.tsx'
 import { firstVhost, VhostField } from '../../parts/vhost-field.tsx'
 import { DefinitionField, definitionIn } from './definition-field.tsx'
 import { PolicyMatches } from './matches.tsx'
-import { applyTo, targetsOf } from './settings.ts'
+import { applyTo } from './settings.ts'
 import type { Policy, PolicyKind } from './types.ts'
 
 interface Props {
@@ -29,7 +29,8 @@ export function PolicyForm({ kind, onDone, policy }: Props): VNode {
   const [keys, setKeys] = useState<readonly string[]>(Object.keys(policy?.definition ?? {}))
   const vhost = chosenVhost ?? firstVhost(vhosts)
   const save = async (fields: FormData): Promise<void> => {
-    await change('PUT', `${kind}/${pathOf(vhost, name)}`, {
+    const put = policy === undefined ? add : replace
+    await put(`${kind}/${pathOf(vhost, name)}`, {
       pattern,
       'apply-to': applied,
       priority: Number(textIn(fields, 'priority')),
@@ -50,7 +51,7 @@ export function PolicyForm({ kind, onDone, policy }: Props): VNode {
         label="Pattern"
         name="pattern"
         value={pattern}
-        isRequired
+        isRequired={policy?.pattern !== ''}
         onText={setPattern}
         hint="A regular expression for names: ^orders matches all that begin with orders."
       />
@@ -61,16 +62,18 @@ export function PolicyForm({ kind, onDone, policy }: Props): VNode {
         options={Object.entries(applyTo).map(([value, { text }]) => [value, text])}
         onChoice={setApplied}
       />
-      <PolicyMatches
-        kind={kind}
-        policy={{ vhost, name, pattern, 'apply-to': applied, priority }}
-        targets={targetsOf(applied, keys)}
-      />
+      {(pattern !== '' || policy?.pattern === '') && (
+        <PolicyMatches
+          kind={kind}
+          policy={{ vhost, name, 'apply-to': applied }}
+          draft={{ pattern, priority, keys }}
+        />
+      )}
       <DefinitionField
         definition={policy?.definition ?? {}}
         keys={keys}
         onKeys={setKeys}
-        applyTo={applied}
+        applied={applied}
         isOperator={isOperator}
       />
       <TextField

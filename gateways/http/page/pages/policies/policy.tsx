@@ -11,7 +11,7 @@ import { EmptyState, ErrorNotice } from '../../parts/notice.tsx'
 import { Facts, PageHeader, Section } from '../../parts/section.tsx'
 import { mayChange, PolicyActs } from './acts.tsx'
 import { PolicyMatches } from './matches.tsx'
-import { applyTo, targetsOf } from './settings.ts'
+import { applyTo } from './settings.ts'
 import type { Policy, PolicyKind } from './types.ts'
 
 export function policyLink(kind: PolicyKind, { name, vhost }: Policy): string {
@@ -45,12 +45,7 @@ export function PolicyPage({ names }: PageProps): VNode | null {
         {mayChange(kind) && <PolicyActs kind={kind} policy={policy} />}
       </PageHeader>
       <Section title="Applies to">
-        <PolicyMatches
-          kind={kind}
-          policy={policy}
-          targets={targetsOf(applied, Object.keys(definition))}
-          isThere
-        />
+        <PolicyMatches kind={kind} policy={policy} />
       </Section>
       <Section title="Settings">
         <div class="columns">

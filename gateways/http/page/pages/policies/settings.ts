@@ -7,8 +7,9 @@ export interface Setting {
   readonly group: string
   /** A whole sentence. */
   readonly help: string
-  readonly type: 'number' | 'text' | 'yes' | readonly string[]
-  /** A policy with this setting applies to nothing else. */
+  /** `textOrEmpty`: an empty text has a meaning. */
+  readonly type: 'number' | 'text' | 'textOrEmpty' | 'yes' | readonly string[]
+  /** The setting is offered for these. */
   readonly targets: readonly Target[]
   readonly isForOperators: boolean
 }
@@ -37,8 +38,18 @@ export const settings: readonly Setting[] = [
   ...group(
     'Dead letters',
     [
-      ['dead-letter-exchange', 'text', noStreams, 'Where rejected and expired messages go.'],
-      ['dead-letter-routing-key', 'text', noStreams, 'The key that they go with, not their own.'],
+      [
+        'dead-letter-exchange',
+        'textOrEmpty',
+        noStreams,
+        'Where rejected and expired messages go. Empty: to the queue that their key names.',
+      ],
+      [
+        'dead-letter-routing-key',
+        'textOrEmpty',
+        noStreams,
+        'The key that they go with, not their own.',
+      ],
       [
         'dead-letter-strategy',
         ['at-most-once', 'at-least-once'],
@@ -123,13 +134,4 @@ export const applyTo: Readonly<Record<string, { text: string; targets: readonly 
   quorum_queues: { text: 'Quorum queues', targets: ['quorum'] },
   streams: { text: 'Streams', targets: ['stream'] },
   exchanges: { text: 'Exchanges', targets: ['exchange'] },
-}
-
-/** To what a policy with these settings can apply. */
-export function targetsOf(applied: string, keys: readonly string[]): readonly Target[] {
-  const chosen = settings.filter(({ key }) => keys.includes(key))
-  return (applyTo[applied]?.targets ?? all).filter(
-    // Exchanges take any policy, and leave out what is not for them.
-    (target) => target === 'exchange' || chosen.every(({ targets }) => targets.includes(target)),
-  )
 }

@@ -21,10 +21,9 @@ export const queueColumns: readonly Column<Queue>[] = [
   },
   { field: 'vhost', title: 'Virtual host', width: 120, show: ({ vhost }) => <Name text={vhost} /> },
   {
-    field: 'state',
+    field: 'condition',
     title: 'State',
     width: 138,
-    needs: ['consumers', 'messages_ready', 'type', 'messages_ready_details.rate'],
     show: (queue) => <QueueState queue={queue} />,
   },
   number('messages_ready', 'Ready', 78, (queue) => count(queue.messages_ready)),

@@ -5,6 +5,7 @@ import { useState } from 'preact/hooks'
 import { pathOf } from '../../api/client.ts'
 import { change } from '../../api/live.ts'
 import { go, link } from '../../app/router.ts'
+import type { KnownArguments } from '../../parts/arguments.tsx'
 import { ArgumentsField, argumentsIn } from '../../parts/arguments.tsx'
 import type { DeclareProps } from '../../parts/declare-button.tsx'
 import { CheckField, Form, SelectField, TextField, textIn } from '../../parts/form.tsx'
@@ -16,20 +17,20 @@ const types = [
   ['stream', 'Stream: keeps messages, to be read again and again'],
 ] as const
 
-const knownArguments = [
-  'x-message-ttl',
-  'x-expires',
-  'x-max-length',
-  'x-max-length-bytes',
-  'x-overflow',
-  'x-dead-letter-exchange',
-  'x-dead-letter-routing-key',
-  'x-max-priority',
-  'x-single-active-consumer',
-  'x-message-deduplication',
-  'x-delivery-limit',
-  'x-max-age',
-]
+const knownArguments: KnownArguments = {
+  'x-message-ttl': 'Number',
+  'x-expires': 'Number',
+  'x-max-length': 'Number',
+  'x-max-length-bytes': 'Number',
+  'x-overflow': 'String',
+  'x-dead-letter-exchange': 'String',
+  'x-dead-letter-routing-key': 'String',
+  'x-max-priority': 'Number',
+  'x-single-active-consumer': 'Boolean',
+  'x-message-deduplication': 'Boolean',
+  'x-delivery-limit': 'Number',
+  'x-max-age': 'String',
+}
 
 export function NewQueue({ onDone, vhosts }: DeclareProps): VNode {
   const [type, setType] = useState('classic')

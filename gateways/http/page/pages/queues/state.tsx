@@ -6,38 +6,21 @@ import type { Tone } from '../../parts/badge.tsx'
 import { Badge } from '../../parts/badge.tsx'
 import { visible } from '../../parts/name.tsx'
 
-type Facts = Pick<Queue, 'state' | 'consumers' | 'messages_ready' | 'type'>
+const conditions: Readonly<
+  Record<Queue['condition'], readonly [tone: Tone, text: string, title?: string]>
+> = {
+  no_consumer: ['warning', 'no consumer', 'Messages wait, and nobody consumes them'],
+  paused: ['warning', 'paused', 'Takes messages, and gives none until resumed'],
+  running: ['good', 'running'],
+}
 
-export function QueueState({ queue }: { readonly queue: Facts }): VNode {
-  const { text, title, tone } = stateOf(queue)
+export function QueueState({ queue }: { readonly queue: Pick<Queue, 'condition'> }): VNode {
+  const [tone, text, title] = conditions[queue.condition]
   return (
     <Badge tone={tone} title={title}>
       {text}
     </Badge>
   )
-}
-
-function stateOf({ consumers, messages_ready: ready = 0, state, type }: Facts): {
-  readonly text: string
-  readonly tone: Tone
-  readonly title?: string
-} {
-  if (state === 'paused') {
-    return {
-      text: 'paused',
-      tone: 'warning',
-      title: 'Takes messages, and gives none until resumed',
-    }
-  }
-  // A stream keeps its messages whoever reads them.
-  if (ready > 0 && consumers === 0 && type !== 'stream') {
-    return {
-      text: 'no consumer',
-      tone: 'warning',
-      title: 'Messages wait, and nobody consumes them',
-    }
-  }
-  return { text: 'running', tone: 'good' }
 }
 
 const abbreviations: Readonly<Record<string, string>> = {

@@ -7,7 +7,7 @@ import { SelectField, TextField, textIn } from '../../parts/form.tsx'
 import { ObjectField } from '../../parts/object-field.tsx'
 import { firstVhost, VhostField } from '../../parts/vhost-field.tsx'
 import { everything, nothing, patternFor } from './patterns.tsx'
-import type { Patterns, Permission } from './types.ts'
+import type { Patterns } from './types.ts'
 
 const needs = [
   ['everything', 'Everything: declare, publish and consume'],
@@ -17,18 +17,13 @@ const needs = [
 ] as const
 
 const none = ['none', 'Nothing yet'] as const
+const undecided = ['', 'Choose …'] as const
 
-interface Props {
-  /** What the user may do now. */
-  readonly permission?: Permission
-  /** Whether one can choose to allow nothing. */
-  readonly canBeNone?: boolean
-}
-
-export function AccessFields({ canBeNone = false, permission }: Props): VNode {
+/** For a new user. */
+export function AccessFields(): VNode {
   const vhosts = useVhosts()
-  const [need, setNeed] = useState(permission === undefined ? 'everything' : 'patterns')
-  const [chosen, setChosen] = useState(permission?.vhost)
+  const [need, setNeed] = useState('everything')
+  const [chosen, setChosen] = useState<string>()
   const vhost = chosen ?? firstVhost(vhosts)
   return (
     <>
@@ -36,13 +31,42 @@ export function AccessFields({ canBeNone = false, permission }: Props): VNode {
         label="Permissions"
         name="need"
         value={need}
-        options={canBeNone ? [...needs, none] : needs}
+        options={[...needs, none]}
         onChoice={setNeed}
       />
-      {permission !== undefined && <input type="hidden" name="vhost" value={vhost} />}
-      {permission === undefined && need !== 'none' && (
-        <VhostField value={vhost} onChoice={setChosen} />
-      )}
+      {need !== 'none' && <VhostField value={vhost} onChoice={setChosen} />}
+      <NeedFields need={need} vhost={vhost} patterns={undefined} />
+    </>
+  )
+}
+
+interface Props {
+  readonly vhost: string
+  /** What the user may do there now; undefined: nothing. */
+  readonly patterns: Patterns | undefined
+}
+
+/** For a user who is there. Left as they are, these fields allow nothing more. */
+export function ChangedAccessFields({ patterns, vhost }: Props): VNode {
+  const [need, setNeed] = useState(patterns === undefined ? '' : 'patterns')
+  const options = patterns === undefined ? [undecided, ...needs] : needs
+  return (
+    <>
+      <SelectField
+        label="Permissions"
+        name="need"
+        value={need}
+        options={options}
+        onChoice={setNeed}
+      />
+      <NeedFields need={need} vhost={vhost} patterns={patterns} />
+    </>
+  )
+}
+
+function NeedFields({ need, patterns, vhost }: Props & { readonly need: string }): VNode {
+  return (
+    <>
       {need === 'publish' && (
         <ObjectField
           key={vhost}
@@ -63,7 +87,7 @@ export function AccessFields({ canBeNone = false, permission }: Props): VNode {
           missing="Somebody else has to declare it: this user may not."
         />
       )}
-      {need === 'patterns' && <PatternFields patterns={permission} />}
+      {need === 'patterns' && <PatternFields patterns={patterns} />}
     </>
   )
 }
@@ -98,6 +122,7 @@ function PatternFields({ patterns }: { readonly patterns: Patterns | undefined }
 export function accessIn(fields: FormData): (Patterns & { readonly vhost: string }) | undefined {
   const [need, vhost] = [textIn(fields, 'need'), textIn(fields, 'vhost')]
   const object = patternFor(textIn(fields, 'object'))
+  if (need === '') throw new Error('Choose what the user may do.')
   if (need === 'none') return undefined
   if (need === 'publish') return { vhost, configure: nothing, write: object, read: nothing }
   if (need === 'consume') return { vhost, configure: nothing, write: nothing, read: object }

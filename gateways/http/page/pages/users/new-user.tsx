@@ -2,8 +2,9 @@
 
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { pathOf, request } from '../../api/client.ts'
-import { change, useLive } from '../../api/live.ts'
+import { pathOf } from '../../api/client.ts'
+import { add } from '../../api/conditions.ts'
+import { useLive } from '../../api/live.ts'
 import type { Overview } from '../../api/types.ts'
 import { link } from '../../app/router.ts'
 import { CodeExample } from '../../parts/code-example.tsx'
@@ -22,9 +23,8 @@ export function NewUser({ onDone }: { onDone(): void }): VNode {
   const [made, setMade] = useState<Login>()
   const make = async (fields: FormData): Promise<void> => {
     const [name, password] = [textIn(fields, 'name'), textIn(fields, 'password')]
-    await checkNew(name)
     const { vhost, ...patterns } = accessIn(fields) ?? {}
-    await change('PUT', `users/${pathOf(name)}`, {
+    await add(`users/${pathOf(name)}`, {
       tags: tagsIn(fields),
       ...(password === '' ? { password_hash: '' } : { password }),
       ...(vhost === undefined ? {} : { permissions: { [vhost]: patterns } }),
@@ -36,19 +36,13 @@ export function NewUser({ onDone }: { onDone(): void }): VNode {
     <Form verb="Add the user" act={make}>
       <TextField label="Name" name="name" isRequired />
       <PasswordField hint="Without one, nobody can log in as this user by password." />
-      <AccessFields canBeNone />
+      <AccessFields />
       <details class="more">
         <summary>Let the user come to this page</summary>
         <TagFields />
       </details>
     </Form>
   )
-}
-
-/** A PUT would give somebody who is there another password. */
-async function checkNew(name: string): Promise<void> {
-  const names = await request<readonly { readonly name: string }[]>('GET', 'users?columns=name')
-  if (names.some((user) => user.name === name)) throw new Error(`There is a user ${name} already.`)
 }
 
 function Made({ login, onDone }: { readonly login: Login; onDone(): void }): VNode {

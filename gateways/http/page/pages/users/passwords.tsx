@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact'
 import { pathOf } from '../../api/client.ts'
+import { keepAdministrator } from '../../api/conditions.ts'
 import { change, useLive } from '../../api/live.ts'
 import { ConfirmButton } from '../../parts/dialog.tsx'
 import { Name } from '../../parts/name.tsx'
@@ -28,7 +29,7 @@ export function UserPasswords({ user }: { readonly user: UserEntry }): VNode | n
           <ConfirmButton
             verb="Revoke"
             question={`Revoke the password ${name}?`}
-            act={() => change('DELETE', `${path}/${pathOf(name)}`)}
+            act={() => change('DELETE', `${path}/${pathOf(name)}`, undefined, keepAdministrator)}
           >
             <p>Clients can no longer log in with it. Open connections stay.</p>
           </ConfirmButton>

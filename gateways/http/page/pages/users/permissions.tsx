@@ -2,17 +2,22 @@
 // same by user.
 
 import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
 import { pathOf } from '../../api/client.ts'
+import { add, replace } from '../../api/conditions.ts'
 import { change, useLive } from '../../api/live.ts'
 import { link } from '../../app/router.ts'
+import { chosenVhost, useVhosts } from '../../app/vhosts.ts'
 import type { Column } from '../../parts/columns.ts'
+import { Current } from '../../parts/current.tsx'
 import { ConfirmButton, DialogButton } from '../../parts/dialog.tsx'
 import { Form } from '../../parts/form.tsx'
 import { Name } from '../../parts/name.tsx'
 import { EmptyState } from '../../parts/notice.tsx'
 import { Section } from '../../parts/section.tsx'
 import { Table } from '../../parts/table.tsx'
-import { AccessFields, accessIn } from './access-fields.tsx'
+import { firstVhost, VhostField } from '../../parts/vhost-field.tsx'
+import { accessIn, ChangedAccessFields } from './access-fields.tsx'
 import { PatternText } from './patterns.tsx'
 import type { Permission } from './types.ts'
 
@@ -62,21 +67,12 @@ function column(field: 'configure' | 'write' | 'read', title: string): Column<Pe
 
 export function UserPermissions({ user }: { readonly user: string }): VNode {
   const { data } = useLive<readonly Permission[]>(`users/${pathOf(user)}/permissions`)
-  const allow = async (fields: FormData, close: () => void): Promise<void> => {
-    const { vhost = '/', ...patterns } = accessIn(fields) ?? {}
-    await change('PUT', `permissions/${pathOf(vhost, user)}`, patterns)
-    close()
-  }
   return (
     <Section
       title="Permissions"
       acts={
         <DialogButton label="Set permissions">
-          {(close) => (
-            <Form verb="Save" act={(fields) => allow(fields, close)}>
-              <AccessFields />
-            </Form>
-          )}
+          {(close) => <SetPermissions user={user} onDone={close} />}
         </DialogButton>
       }
     >
@@ -106,22 +102,48 @@ export function VhostPermissions({ vhost }: { readonly vhost: string }): VNode {
   )
 }
 
+interface FormProps {
+  readonly user: string
+  /** Undefined: it can be chosen. */
+  readonly vhost?: string
+  onDone(): void
+}
+
+function SetPermissions(props: FormProps): VNode {
+  return (
+    <Current<readonly Permission[]> path={`users/${pathOf(props.user)}/permissions`}>
+      {(all) => <PermissionForm {...props} all={all} />}
+    </Current>
+  )
+}
+
+function PermissionForm(props: FormProps & { readonly all: readonly Permission[] }): VNode {
+  const { all, onDone, user } = props
+  const vhosts = useVhosts()
+  const [chosen, setChosen] = useState(props.vhost ?? (chosenVhost.value || all[0]?.vhost))
+  const vhost = chosen ?? firstVhost(vhosts)
+  const before = all.find((each) => each.vhost === vhost)
+  const save = async (fields: FormData): Promise<void> => {
+    const { vhost: _, ...patterns } = accessIn(fields) ?? {}
+    const put = before === undefined ? add : replace
+    await put(`permissions/${pathOf(vhost, user)}`, patterns)
+    onDone()
+  }
+  return (
+    <Form verb="Save" act={save}>
+      {props.vhost === undefined && <VhostField value={vhost} onChoice={setChosen} />}
+      <ChangedAccessFields key={vhost} vhost={vhost} patterns={before} />
+    </Form>
+  )
+}
+
 function PermissionActs({ permission }: { readonly permission: Permission }): VNode {
   const { user, vhost } = permission
   const path = `permissions/${pathOf(vhost, user)}`
-  const save = async (fields: FormData, close: () => void): Promise<void> => {
-    const { vhost: _, ...patterns } = accessIn(fields) ?? {}
-    await change('PUT', path, patterns)
-    close()
-  }
   return (
     <span class="badges">
       <DialogButton label="Change" title={`What ${user} may do in ${vhost}`}>
-        {(close) => (
-          <Form verb="Save" act={(fields) => save(fields, close)}>
-            <AccessFields permission={permission} />
-          </Form>
-        )}
+        {(close) => <SetPermissions user={user} vhost={vhost} onDone={close} />}
       </DialogButton>
       <ConfirmButton
         verb="Remove"

@@ -1,11 +1,14 @@
 // Which routing keys a user may use with topic exchanges.
 
 import type { VNode } from 'preact'
+import { Fragment } from 'preact'
 import { useState } from 'preact/hooks'
 import { pathOf } from '../../api/client.ts'
+import { add, replace } from '../../api/conditions.ts'
 import { change, useLive } from '../../api/live.ts'
 import { useVhosts } from '../../app/vhosts.ts'
 import type { Column } from '../../parts/columns.ts'
+import { Current } from '../../parts/current.tsx'
 import { ConfirmButton, DialogButton } from '../../parts/dialog.tsx'
 import { Form, TextField, textIn } from '../../parts/form.tsx'
 import { Name } from '../../parts/name.tsx'
@@ -38,9 +41,14 @@ const columns: readonly Column<TopicPermission>[] = [
   },
   {
     field: '',
-    title: 'Remove',
-    width: 90,
-    show: (permission) => <RemoveButton permission={permission} />,
+    title: 'Change',
+    width: 160,
+    show: (permission) => (
+      <span class="badges">
+        <SetButton label="Change" user={permission.user} start={permission} />
+        <RemoveButton permission={permission} />
+      </span>
+    ),
   },
 ]
 
@@ -51,11 +59,7 @@ export function UserTopicPermissions({ user }: { readonly user: string }): VNode
   return (
     <Section
       title="Topic permissions"
-      acts={
-        <DialogButton label="Set topic permissions">
-          {(close) => <TopicForm user={user} onDone={close} />}
-        </DialogButton>
-      }
+      acts={<SetButton label="Set topic permissions" user={user} start={undefined} />}
     >
       {data.length === 0 ? (
         <p class="quiet">
@@ -73,13 +77,40 @@ export function UserTopicPermissions({ user }: { readonly user: string }): VNode
   )
 }
 
-function TopicForm({ onDone, user }: { readonly user: string; onDone(): void }): VNode {
+interface SetProps {
+  readonly user: string
+  /** The virtual host and exchange that are chosen at first. */
+  readonly start: Pick<TopicPermission, 'vhost' | 'exchange'> | undefined
+}
+
+function SetButton({ label, ...props }: SetProps & { readonly label: string }): VNode {
+  return (
+    <DialogButton label={label} title="Set topic permissions">
+      {(close) => (
+        <Current<readonly TopicPermission[]> path={`users/${pathOf(props.user)}/topic-permissions`}>
+          {(all) => <TopicForm {...props} all={all} onDone={close} />}
+        </Current>
+      )}
+    </DialogButton>
+  )
+}
+
+interface FormProps extends SetProps {
+  readonly all: readonly TopicPermission[]
+  onDone(): void
+}
+
+/** Without an entry every key is allowed, so only that case begins with everything. */
+function TopicForm({ all, onDone, start, user }: FormProps): VNode {
   const vhosts = useVhosts()
-  const [chosen, setChosen] = useState<string>()
+  const [chosen, setChosen] = useState(start?.vhost)
+  const [exchange, setExchange] = useState(start?.exchange ?? 'amq.topic')
   const vhost = chosen ?? firstVhost(vhosts)
+  const before = all.find((each) => each.vhost === vhost && each.exchange === exchange)
   const save = async (fields: FormData): Promise<void> => {
-    await change('PUT', `topic-permissions/${pathOf(textIn(fields, 'vhost'), user)}`, {
-      exchange: textIn(fields, 'exchange'),
+    const put = before === undefined ? add : replace
+    await put(`topic-permissions/${pathOf(vhost, user)}`, {
+      exchange,
       write: textIn(fields, 'write'),
       read: textIn(fields, 'read'),
     })
@@ -94,15 +125,18 @@ function TopicForm({ onDone, user }: { readonly user: string; onDone(): void }):
         name="exchange"
         kind="exchange"
         vhost={vhost}
-        value="amq.topic"
+        value={exchange}
+        onText={setExchange}
       />
-      <TextField
-        label="Routing keys to publish with"
-        name="write"
-        value={everything}
-        hint="A regular expression. {username}, {vhost} and {client_id} stand for those of the client."
-      />
-      <TextField label="Keys to bind with" name="read" value={everything} />
+      <Fragment key={before}>
+        <TextField
+          label="Routing keys to publish with"
+          name="write"
+          value={before?.write ?? everything}
+          hint="A regular expression. {username}, {vhost} and {client_id} stand for those of the client."
+        />
+        <TextField label="Keys to bind with" name="read" value={before?.read ?? everything} />
+      </Fragment>
     </Form>
   )
 }

@@ -1,11 +1,13 @@
 // One user: tags and password, permissions in virtual hosts and for topics, and limits.
 
 import type { VNode } from 'preact'
-import { pathOf, session } from '../../api/client.ts'
-import { change, remove, useLive } from '../../api/live.ts'
+import { pathOf, request, session } from '../../api/client.ts'
+import { keepAdministrator, replace } from '../../api/conditions.ts'
+import { remove, useLive } from '../../api/live.ts'
 import type { PageProps } from '../../app/page-props.ts'
 import { go, link } from '../../app/router.ts'
 import { Badge } from '../../parts/badge.tsx'
+import { Current } from '../../parts/current.tsx'
 import { ConfirmButton, DialogButton } from '../../parts/dialog.tsx'
 import { CheckField, Form, textIn } from '../../parts/form.tsx'
 import { Name } from '../../parts/name.tsx'
@@ -47,7 +49,11 @@ export function UserPage({ names }: PageProps): VNode {
         {!isProtected && (
           <>
             <DialogButton label="Change password or tags">
-              {(close) => <UserForm user={user} path={path} onDone={close} />}
+              {(close) => (
+                <Current<UserEntry> path={path}>
+                  {(now) => <UserForm user={now} path={path} onDone={close} />}
+                </Current>
+              )}
             </DialogButton>
             <DeleteButton name={name} path={path} />
           </>
@@ -72,13 +78,12 @@ function UserForm({ onDone, path, user }: FormProps): VNode {
   const hasPassword = user.password_hash !== ''
   const save = async (fields: FormData): Promise<void> => {
     const password = textIn(fields, 'password')
-    const { hashing_algorithm, password_hash } = user
+    // A PUT always sets the password, and somebody may have changed it while the form was open.
+    const { hashing_algorithm, password_hash } = await request<UserEntry>('GET', path)
     const before = { hashing_algorithm, password_hash }
     const login = fields.has('no_password') ? { password_hash: '' } : before
-    await change('PUT', path, {
-      tags: tagsIn(fields),
-      ...(password === '' ? login : { password }),
-    })
+    const body = { tags: tagsIn(fields), ...(password === '' ? login : { password }) }
+    await replace(path, body, keepAdministrator)
     say(`${user.name} was changed.`)
     onDone()
   }
@@ -94,7 +99,7 @@ function UserForm({ onDone, path, user }: FormProps): VNode {
 function DeleteButton({ name, path }: { readonly name: string; readonly path: string }): VNode {
   const isSelf = session.value?.user.name === name
   const removeUser = async (): Promise<void> => {
-    await remove(path)
+    await remove(path, keepAdministrator)
     say(`${name} was deleted.`)
     go(link('users'))
   }

@@ -1,11 +1,13 @@
 // What one can do to a virtual host as a whole.
 
 import type { VNode } from 'preact'
-import { pathOf } from '../../api/client.ts'
+import { pathOf, request } from '../../api/client.ts'
+import { replace } from '../../api/conditions.ts'
 import { change, remove, useLive } from '../../api/live.ts'
 import type { Page } from '../../api/types.ts'
 import { go, link } from '../../app/router.ts'
 import { chooseVhost, chosenVhost } from '../../app/vhosts.ts'
+import { Current } from '../../parts/current.tsx'
 import { ConfirmButton, DialogButton } from '../../parts/dialog.tsx'
 import { useAct } from '../../parts/form.tsx'
 import { Name } from '../../parts/name.tsx'
@@ -21,16 +23,23 @@ interface Props {
 
 export function VhostActs({ path, vhost }: Props): VNode {
   const { error, isBusy, run } = useAct()
-  const { description, name, protected_from_deletion: isProtected, tags, tracing } = vhost
-  const trace = (): Promise<unknown> =>
-    change('PUT', path, { description, tags, tracing: !tracing })
+  const { name, protected_from_deletion: isProtected, tracing } = vhost
+  const trace = async (): Promise<unknown> => {
+    // A PUT sets these too, and those on the page may be old.
+    const { description, tags } = await request<VhostEntry>('GET', path)
+    return replace(path, { description, tags, tracing: !tracing })
+  }
   const protect = (): Promise<unknown> =>
     change(isProtected ? 'DELETE' : 'POST', `vhosts/${pathOf(name)}/deletion/protection`)
   return (
     <>
       <ErrorNotice error={error} />
       <DialogButton label="Change" title={`Change ${name}`}>
-        {(close) => <VhostForm vhost={vhost} onDone={close} />}
+        {(close) => (
+          <Current<VhostEntry> path={path}>
+            {(now) => <VhostForm vhost={now} onDone={close} />}
+          </Current>
+        )}
       </DialogButton>
       <button
         type="button"

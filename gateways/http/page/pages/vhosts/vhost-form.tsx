@@ -1,8 +1,8 @@
 // Makes a virtual host, or changes what is said about one.
 
 import type { VNode } from 'preact'
-import { pathOf, request } from '../../api/client.ts'
-import { change } from '../../api/live.ts'
+import { pathOf } from '../../api/client.ts'
+import { add, replace } from '../../api/conditions.ts'
 import { go, link } from '../../app/router.ts'
 import { Form, SelectField, TextField, textIn } from '../../parts/form.tsx'
 import type { VhostEntry } from './types.ts'
@@ -22,8 +22,8 @@ interface Props {
 export function VhostForm({ onDone, vhost }: Props): VNode {
   const save = async (fields: FormData): Promise<void> => {
     const name = vhost?.name ?? textIn(fields, 'name')
-    if (vhost === undefined) await checkNew(name)
-    await change('PUT', `vhosts/${pathOf(name)}`, {
+    const put = vhost === undefined ? add : replace
+    await put(`vhosts/${pathOf(name)}`, {
       description: textIn(fields, 'description'),
       tags: textIn(fields, 'tags'),
       default_queue_type: textIn(fields, 'default_queue_type'),
@@ -50,12 +50,4 @@ export function VhostForm({ onDone, vhost }: Props): VNode {
       />
     </Form>
   )
-}
-
-/** A PUT would change the one that is there. */
-async function checkNew(name: string): Promise<void> {
-  const vhosts = await request<readonly { readonly name: string }[]>('GET', 'vhosts?columns=name')
-  if (vhosts.some((each) => each.name === name)) {
-    throw new Error(`There is a virtual host ${name} already.`)
-  }
 }
