@@ -11,6 +11,7 @@ import {
   hasTopicPermissions,
 } from '../../shared/topology/permissions.ts'
 import type { ExchangeRecord, RouteTarget, VhostRecord } from '../../shared/topology/records.ts'
+import { checkSameIds } from '../../shared/topology/same-ids.ts'
 import { bindingIdentity, isPacketIdBinding } from '../../shared/topology/topology.ts'
 import type { BindingChange } from '../../shared/topology/topology-change.ts'
 import { exchangeTypeOf } from '../routing/exchange-types.ts'
@@ -90,6 +91,8 @@ export function unbind(
   if (target === undefined || binding === undefined) return unchanged()
   const locked = target.kind === 'queue' ? checkExclusive(target, actor.owner) : undefined
   if (locked !== undefined) return refused(locked)
+  const replaced = checkSameIds(op, binding.source, target)
+  if (replaced !== undefined) return refused(replaced)
   return decided([change, ...exchangesLeftUnused([binding])])
 }
 

@@ -174,6 +174,8 @@ export type ControlOp =
       readonly connection: number
       readonly exchange: string
       readonly ifUnused: boolean
+      /** See shared/topology/same-ids.ts. */
+      readonly ifIds?: readonly number[]
     }
   | {
       readonly op: 'exchangeBind' | 'exchangeUnbind'
@@ -182,6 +184,8 @@ export type ControlOp =
       readonly source: string
       readonly routingKey: string
       readonly arguments: WireArguments
+      /** See shared/topology/same-ids.ts. */
+      readonly ifIds?: readonly number[]
     }
   /** [registry] */
   | {
@@ -206,6 +210,8 @@ export type ControlOp =
       readonly exchange: string
       readonly routingKey: string
       readonly arguments: WireArguments
+      /** See shared/topology/same-ids.ts. */
+      readonly ifIds?: readonly number[]
     }
   /** [registry] */
   | {

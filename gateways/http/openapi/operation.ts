@@ -2,7 +2,7 @@
 // from its route.
 
 import type { Schema } from './schema.ts'
-import { listOf } from './schema.ts'
+import { listOf, text, told } from './schema.ts'
 
 export interface Operation {
   /** One line that begins with a verb, as "Deletes a queue". */
@@ -81,4 +81,10 @@ export function sets(summary: string, body: Schema, details: Details = {}): Oper
 /** Describes an endpoint that does something and has nothing to tell. */
 export function does(summary: string, details: Details = {}): Operation {
   return { summary, ...details, answers: { 204: undefined } }
+}
+
+/** For a deletion that can name the very thing that was shown. */
+export const marked: Required<Pick<Operation, 'query' | 'refusals'>> = {
+  query: { mark: told(text, 'as it was shown with it') },
+  refusals: { 412: 'The mark is that of an earlier one of this name.' },
 }

@@ -3,6 +3,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import type { BindingRecord, RouteTarget, VhostRecord } from '../../../shared/topology/records.ts'
+import type { SameIds } from '../../../shared/topology/same-ids.ts'
 import type { Api } from '../api.ts'
 import { answerDone, bodyOf, paramsOf, queryOf, wholeListFor } from '../api.ts'
 import { notFound } from '../api-error.ts'
@@ -17,6 +18,7 @@ import {
 import { isNamed, parsePropertiesKey, pathPart, propertiesKey } from '../bindings/properties-key.ts'
 import { booleanOf, shortTextOf } from '../body-fields.ts'
 import type { BusSession } from '../bus-session.ts'
+import { markCondition } from '../declared-marks.ts'
 import { exchangeNameIn } from './exchanges.ts'
 
 const management = { config: { access: 'management' } } as const
@@ -79,6 +81,7 @@ function addRoutesTo(server: FastifyInstance, api: Api, to: Destination): void {
         destination: binding.destination.name,
         routingKey: binding.routingKey,
         arguments: binding.arguments,
+        ...markCondition(request, binding.source, binding.destination),
       })
       return answerDone(reply)
     }),
@@ -118,7 +121,7 @@ function bindingOf(api: Api, request: FastifyRequest, to: Destination): BindingR
   return found
 }
 
-interface BindingDeclaration {
+interface BindingDeclaration extends SameIds {
   readonly source: string
   readonly destination: string
   readonly routingKey: string

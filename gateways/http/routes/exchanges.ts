@@ -13,6 +13,7 @@ import {
   listOfBindings,
 } from '../bindings/binding-list.ts'
 import { booleanOf, shortTextOf } from '../body-fields.ts'
+import { markCondition, markOf } from '../declared-marks.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { readSpans } from '../statistics/spans.ts'
@@ -35,6 +36,7 @@ export function addExchangeRoutes(server: FastifyInstance, api: Api): void {
     return reply.send(
       objectFor(request, {
         ...renderExchange(api, exchange, readSpans(queryOf(request))),
+        mark: markOf(exchange),
         permissions: await api.permissionsFor(request, 'exchange', exchange),
       }),
     )
@@ -83,9 +85,14 @@ function addExchangeDeclarations(server: FastifyInstance, api: Api): void {
 
   server.delete('/api/exchanges/:vhost/:exchange', management, (request, reply) =>
     api.inVhost(request, async (session) => {
-      const { name } = exchangeOf(api, request)
+      const exchange = exchangeOf(api, request)
       const ifUnused = queryOf(request)['if-unused'] === 'true'
-      await session.ask<'exchangeDelete'>({ op: 'exchangeDelete', exchange: name, ifUnused })
+      await session.ask<'exchangeDelete'>({
+        op: 'exchangeDelete',
+        exchange: exchange.name,
+        ifUnused,
+        ...markCondition(request, exchange),
+      })
       return answerDone(reply)
     }),
   )
@@ -123,6 +130,7 @@ function renderExchange(api: Api, exchange: ExchangeRecord, spans: Spans = {}): 
     internal,
     arguments: tableToJson(exchange.arguments),
     policy: policy?.name,
+    alternate_exchange: exchange.alternate,
     message_stats: api.statistics.ofExchange(exchange, spans),
   }
 }

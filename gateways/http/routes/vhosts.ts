@@ -10,6 +10,7 @@ import { badRequest, wrongField } from '../api-error.ts'
 import { booleanOf, textOf } from '../body-fields.ts'
 import { isNode } from '../cluster.ts'
 import { expectationOf } from '../conditions.ts'
+import { markCondition, markOf } from '../declared-marks.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
@@ -32,7 +33,9 @@ export function addVhostRoutes(server: FastifyInstance, api: Api): void {
   )
 
   server.get('/api/vhosts/:vhost', administrator, (request, reply) =>
-    reply.send(objectFor(request, render(api.vhostOf(request)))),
+    reply.send(
+      objectFor(request, { ...render(api.vhostOf(request)), mark: markOf(api.vhostOf(request)) }),
+    ),
   )
 
   server.put('/api/vhosts/:vhost', administrator, async (request, reply) => {
@@ -54,8 +57,8 @@ export function addVhostRoutes(server: FastifyInstance, api: Api): void {
   })
 
   server.delete('/api/vhosts/:vhost', administrator, async (request, reply) => {
-    const { name } = api.vhostOf(request)
-    await api.command({ op: 'deleteVhost', name })
+    const vhost = api.vhostOf(request)
+    await api.command({ op: 'deleteVhost', name: vhost.name, ...markCondition(request, vhost) })
     return answerDone(reply)
   })
 

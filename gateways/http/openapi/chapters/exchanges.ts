@@ -1,7 +1,7 @@
 // Describes the endpoints of exchanges and bindings.
 
 import type { Chapter, Operation } from '../operation.ts'
-import { does, lists, listsAll, sets, shows } from '../operation.ts'
+import { does, lists, listsAll, marked, sets, shows } from '../operation.ts'
 import {
   allFields,
   fields,
@@ -40,6 +40,8 @@ export const exchanges: Chapter = {
       internal: flag,
       arguments: table,
       policy: text,
+      alternate_exchange: told(text, 'the one that holds, by argument or policy'),
+      mark: told(text, 'for its deletion; only for a single exchange'),
       message_stats: named('MessageStats'),
       permissions: told(
         fields({ configure: flag, write: flag, read: flag }),
@@ -54,6 +56,7 @@ export const exchanges: Chapter = {
       routing_key: text,
       arguments: table,
       properties_key: told(text, 'what the binding is called in paths'),
+      mark: told(text, 'for its deletion'),
     }),
     DelayedMessages: allFields({
       count: told(integer, 'how many wait in all'),
@@ -86,7 +89,8 @@ export const exchanges: Chapter = {
       { rights: configures },
     ),
     'DELETE /exchanges/:vhost/:exchange': does('Deletes an exchange', {
-      query: { 'if-unused': told(flag, 'only if nothing is bound to it') },
+      query: { 'if-unused': told(flag, 'only if nothing is bound to it'), ...marked.query },
+      refusals: marked.refusals,
       rights: configures,
     }),
     'GET /exchanges/:vhost/:exchange/bindings/source': lists(
@@ -150,6 +154,7 @@ function bindingsTo(letter: string, kind: string): Record<string, Operation> {
       answers: { 200: named('Binding') },
     },
     [`DELETE ${path}/:key`]: does(`Deletes a binding from an exchange to ${kind}`, {
+      ...marked,
       rights: binds,
     }),
   }

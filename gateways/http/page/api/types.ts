@@ -206,6 +206,8 @@ export interface Binding {
   readonly routing_key: string
   readonly arguments: Arguments
   readonly properties_key: string
+  /** A deletion with it spares a later binding between others of these names. */
+  readonly mark?: string
 }
 
 /** One page of a list. */

@@ -8,7 +8,7 @@ import type { Binding, Page } from '../api/types.ts'
 import { link } from '../app/router.ts'
 import { ArgumentsField, argumentsIn, valueText } from './arguments.tsx'
 import type { Column } from './columns.ts'
-import { ConfirmButton, DialogButton } from './dialog.tsx'
+import { ConfirmForm, DialogButton } from './dialog.tsx'
 import { Form, SelectField, TextField, textIn } from './form.tsx'
 import { KnownNameField } from './known-name-field.tsx'
 import { Name } from './name.tsx'
@@ -111,12 +111,7 @@ const columns: readonly Column<Binding>[] = [
     field: 'arguments',
     title: 'Arguments',
     width: 200,
-    show: (binding) => {
-      const text = Object.entries(binding.arguments).map(
-        ([key, value]) => `${key}: ${valueText(value)}`,
-      )
-      return <Name text={text.join(', ')} />
-    },
+    show: (binding) => <Name text={argumentsText(binding)} />,
   },
 ]
 
@@ -130,16 +125,46 @@ const removal: Column<Binding> = {
 export function UnbindButton({ binding }: { readonly binding: Binding }): VNode | null {
   // Every queue is bound to the default exchange, for good.
   if (binding.source === '') return null
-  const path = `${pathBetween(binding.vhost, binding.source, binding.destination_type, binding.destination)}/${pathOf(binding.properties_key)}`
   return (
-    <ConfirmButton verb="Remove" question="Remove this binding?" act={() => change('DELETE', path)}>
-      <p>
-        Messages to <Name text={binding.source} /> with the routing key{' '}
-        <Name text={binding.routing_key} /> will no longer come to{' '}
-        <Name text={binding.destination} /> this way.
-      </p>
-    </ConfirmButton>
+    <DialogButton label="Remove" title="Remove this binding?" tone="bad">
+      {(close) => <UnbindForm binding={binding} close={close} />}
+    </DialogButton>
   )
+}
+
+function UnbindForm({ binding, close }: { readonly binding: Binding; close(): void }): VNode {
+  // The list goes on changing behind the dialog.
+  const [shown] = useState(binding)
+  const {
+    destination: to,
+    destination_type: kind,
+    mark,
+    properties_key: key,
+    source: from,
+    vhost,
+  } = shown
+  const path = `${pathBetween(vhost, from, kind, to)}/${pathOf(key)}?mark=${mark}`
+  const args = argumentsText(shown)
+  return (
+    <ConfirmForm verb="Remove" act={() => change('DELETE', path).then(close)}>
+      <p>
+        Messages to <Name text={from} /> with the routing key <Name text={shown.routing_key} />
+        {args !== '' && (
+          <>
+            {' '}
+            and the arguments <Name text={args} />
+          </>
+        )}{' '}
+        will no longer come to <Name text={to} /> this way.
+      </p>
+    </ConfirmForm>
+  )
+}
+
+function argumentsText(binding: Binding): string {
+  return Object.entries(binding.arguments)
+    .map(([key, value]) => `${key}: ${valueText(value)}`)
+    .join(', ')
 }
 
 function pathBetween(vhost: string, from: string, kind: Kind, to: string): string {

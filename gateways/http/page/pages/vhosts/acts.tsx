@@ -8,7 +8,7 @@ import type { Page } from '../../api/types.ts'
 import { go, link } from '../../app/router.ts'
 import { chooseVhost, chosenVhost } from '../../app/vhosts.ts'
 import { Current } from '../../parts/current.tsx'
-import { ConfirmButton, DialogButton } from '../../parts/dialog.tsx'
+import { ConfirmForm, DialogButton } from '../../parts/dialog.tsx'
 import { useAct } from '../../parts/form.tsx'
 import { Name } from '../../parts/name.tsx'
 import { ErrorNotice, say } from '../../parts/notice.tsx'
@@ -53,32 +53,35 @@ export function VhostActs({ path, vhost }: Props): VNode {
       <button type="button" class="button" disabled={isBusy} onClick={() => void run(protect)}>
         {isProtected ? 'Allow deletion' : 'Protect from deletion'}
       </button>
-      {!isProtected && <DeleteButton vhost={vhost} path={path} />}
+      {!isProtected && (
+        <DialogButton label="Delete" title={`Delete the virtual host ${name}?`} tone="bad">
+          {() => (
+            <Current<VhostEntry> path={path}>
+              {(now) => <DeleteForm vhost={now} path={path} />}
+            </Current>
+          )}
+        </DialogButton>
+      )}
     </>
   )
 }
 
-function DeleteButton({ path, vhost }: Props): VNode {
-  const { messages = 0, name } = vhost
+function DeleteForm({ path, vhost }: Props): VNode {
+  const { mark, messages = 0, name } = vhost
   const removeVhost = async (): Promise<void> => {
-    await remove(path)
+    await remove(`${path}?mark=${mark}`)
     if (chosenVhost.value === name) chooseVhost('')
     say(`${name} was deleted.`)
     go(link('vhosts'))
   }
   return (
-    <ConfirmButton
-      verb="Delete"
-      question={`Delete the virtual host ${name}?`}
-      typed={name}
-      act={removeVhost}
-    >
+    <ConfirmForm verb="Delete" typed={name} act={removeVhost}>
       <p>
         Everything in <Name text={name} /> will be lost: <QueueCount vhost={name} /> with{' '}
         {counted(messages, 'message')}, exchanges, policies and permissions. Who is connected there
         will be cut off.
       </p>
-    </ConfirmButton>
+    </ConfirmForm>
   )
 }
 

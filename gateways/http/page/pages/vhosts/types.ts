@@ -8,6 +8,8 @@ export interface VhostEntry extends QueueTotals {
   readonly tags: readonly string[]
   readonly default_queue_type: 'classic' | 'quorum' | 'stream'
   readonly protected_from_deletion: boolean
+  /** Only of a single one. A deletion with it spares a later one of the same name. */
+  readonly mark?: string
   readonly tracing: boolean
   readonly message_stats?: MessageStats
 }
