@@ -33,8 +33,23 @@ export interface MessageHead {
 
 const furtherKeysMax = 255
 
-/** Throws a 400 for properties that the user may not set, or that make no sense. */
-export function encodeHead(message: OutgoingMessage, user: ApiUser): MessageHead {
+/** Throws a 400 for a message that is too large, and for properties that the user may not set or that make no sense. */
+export function checkedHead(
+  message: Omit<OutgoingMessage, 'body'>,
+  bodySize: number,
+  user: ApiUser,
+  { bodyBytesMax, headBytesMax }: { readonly bodyBytesMax: number; readonly headBytesMax: number },
+): MessageHead {
+  if (bodySize > bodyBytesMax) {
+    throw badRequest(`message size ${bodySize} is larger than configured max size ${bodyBytesMax}`)
+  }
+  const head = encodeHead(message, user)
+  if (head.bytes.length > headBytesMax)
+    throw badRequest(`properties of ${head.propsSize} bytes are too large`)
+  return head
+}
+
+function encodeHead(message: Omit<OutgoingMessage, 'body'>, user: ApiUser): MessageHead {
   const { exchange, properties, routingKey } = message
   checkProperties(properties, user)
   const head = new Writer()

@@ -8,7 +8,7 @@ import type { ApiError } from '../api-error.ts'
 import { badRequest, refusedPublish } from '../api-error.ts'
 import type { BusSession } from '../bus-session.ts'
 import type { MessageHead, OutgoingMessage } from './message-head.ts'
-import { encodeHead } from './message-head.ts'
+import { checkedHead } from './message-head.ts'
 
 /** Requests end after this, as RabbitMQ's do. */
 const confirmTimeoutMs = 30_000
@@ -20,15 +20,10 @@ export async function publishMessage(
   message: OutgoingMessage,
   sizeMax: number,
 ): Promise<boolean> {
-  const { length } = message.body
-  if (length > sizeMax) {
-    const text = `message size ${length} is larger than configured max size ${sizeMax}`
-    throw badRequest(text)
-  }
-  const head = encodeHead(message, user)
-  if (head.bytes.length > session.bus.port.arena.headBytesMax) {
-    throw badRequest(`properties of ${head.propsSize} bytes are too large`)
-  }
+  const head = checkedHead(message, message.body.length, user, {
+    bodyBytesMax: sizeMax,
+    headBytesMax: session.bus.port.arena.headBytesMax,
+  })
   let timer: NodeJS.Timeout | undefined
   try {
     return await session.until<boolean>((resolve, reject) => {

@@ -189,6 +189,8 @@ function renderQueue(api: Api, queue: QueueRecord, spans: Spans = {}): Json {
     policy: policy?.name,
     operator_policy: operatorPolicy?.name,
     effective_policy_definition: effectiveDefinition(queue),
+    dead_letter_exchange: queue.settings.deadLetterExchange,
+    dead_letter_routing_key: queue.settings.deadLetterRoutingKey,
     node: leaderOf(api.host, queue) ?? nodeName,
     ...(type === 'classic' ? undefined : replicasOf(api.host, queue)),
     ...api.statistics.ofQueue(queue, spans),
