@@ -36,6 +36,14 @@ it('a policymaker defines no webhook while addresses are not limited', async () 
   expect(await ask('PUT', path, shovelTo('http://127.0.0.1:1'))).toContain('Only administrators')
   await ask('PUT', path, shovelTo('amqp://u:s3cret@127.0.0.1:1'))
   expect(await ask('GET', '/parameters')).toContain('s3cret')
+  expect(await ask('GET', `${path}?secrets=masked`)).toContain('u:********@')
+})
+
+it('a policymaker who may not read a secret cannot keep it for a changed link', async () => {
+  const ask = await asPolicymaker({ 'management.show_secrets': 'never' })
+  await ask('PUT', path, shovelTo('amqp://u:s3cret@127.0.0.1:1'))
+  const changed = shovelTo('amqp://u:********@127.0.0.1:2')
+  expect(await ask('PUT', `${path}?secrets=masked`, changed)).toContain('Write the secret')
 })
 
 it('no link connects outside of links.allowed_addresses', async () => {

@@ -57,6 +57,37 @@ describePage('links on the management page', (use) => {
     expect(await site.texts('archive', 1)).toEqual(['c'])
   })
 
+  it('say why they fail and when they try again, and are mended in their form without the password', async () => {
+    const site = await Site.on(use().clients.broker)
+    await site.fill('orders', ['a'])
+    await site.fill('archive')
+    const kept = { 'dest-publish-properties': { app_id: 'shop' }, 'src-delete-after': 7 }
+    const value = {
+      ...site.end('src', 'here', 'orders'),
+      ...site.end('dest', 'amqp091', 'archive'),
+    }
+    const wrongUri = site.uri.replace(/:\d+\//, ':1/')
+    await site.set('shovel', 's', { ...value, ...kept, 'dest-uri': wrongUri, 'max-rate': 5 })
+    const page = await use().open()
+    const problem = page.locator('.problems li', { hasText: site.vhost })
+    await problem.getByText('nothing listens on that port').waitFor()
+    await problem.getByText(/It (tries|is trying) again/).waitFor()
+    await problem.getByText('Look at it').click()
+    await page.locator(status).getByText('It tries again').waitFor()
+    await page.locator('button:text("Change")').click()
+    const uri = page.getByLabel('Destination URI')
+    const masked = (text: string): string => text.replace(':guest@', ':********@')
+    expect(await uri.inputValue()).toBe(masked(wrongUri))
+    await uri.fill(masked(site.uri))
+    await page.getByText('More options').click()
+    await page.getByLabel('Rate limit').fill('')
+    await use().check(page, 'shovel-change')
+    await page.locator('dialog [type=submit]').click()
+    expect(await site.texts('archive', 1)).toEqual(['a'])
+    const { body } = await site.api.get(`/parameters/shovel/${site.vhost}/s`)
+    expect(body.value).toEqual({ ...value, ...kept })
+  })
+
   it('are those of federation, by an upstream and a policy', async () => {
     const { broker } = use().clients
     const [site, hub] = [await Site.on(broker), await Site.on(broker)]

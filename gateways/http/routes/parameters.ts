@@ -2,6 +2,7 @@
 // Operator policies and limits of vhosts are shown among them.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { withKeptSecrets } from '../../../shared/links/kept-secrets.ts'
 import {
   checkLinkParameter,
   maskSecrets,
@@ -13,7 +14,7 @@ import { hidden } from '../../../shared/redaction.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
 import { checkAccess, hasAccess } from '../access.ts'
 import type { Api } from '../api.ts'
-import { answerDone, answerPut, bodyOf, listFor, paramsOf } from '../api.ts'
+import { answerDone, answerPut, bodyOf, listFor, paramsOf, queryOf } from '../api.ts'
 import { badRequest, notAuthorised, notFound } from '../api-error.ts'
 import { requireFields } from '../body-fields.ts'
 import { expectationOf } from '../conditions.ts'
@@ -57,14 +58,19 @@ export function addParameterRoutes(server: FastifyInstance, api: Api): void {
   server.get('/api/parameters/:component/:vhost', policymaker, list)
 
   server.get('/api/parameters/:component/:vhost/:name', policymaker, (request, reply) =>
-    reply.send(objectFor(request, shown(parameterOf(api, request), showsSecrets !== 'never'))),
+    reply.send(
+      objectFor(
+        request,
+        shown(parameterOf(api, request), !isMasked(request) && showsSecrets !== 'never'),
+      ),
+    ),
   )
 
   server.put('/api/parameters/:component/:vhost/:name', policymaker, async (request, reply) => {
     const { name: vhost } = api.openVhostOf(request)
     const isNew = findParameter(api, request) === undefined
     const { component, name } = paramsOf(request) as { component: string; name: string }
-    const { value } = requireFields(bodyOf(request), ['value'])
+    const value = valueIn(api, request)
     await setParameter(api, request, { vhost, component, name, value })
     return answerPut(reply, isNew)
   })
@@ -146,6 +152,23 @@ function parameterOf(api: Api, request: FastifyRequest): Parameter {
   const parameter = findParameter(api, request)
   if (parameter === undefined) throw notFound()
   return parameter
+}
+
+function isMasked(request: FastifyRequest): boolean {
+  const { secrets } = queryOf(request)
+  if (secrets !== undefined && secrets !== 'masked')
+    throw badRequest("secrets can only be 'masked'")
+  return secrets === 'masked'
+}
+
+/** Who keeps a secret can have it sent to a host of their own, so they must be allowed to read it. */
+function valueIn(api: Api, request: FastifyRequest): unknown {
+  const { value } = requireFields(bodyOf(request), ['value'])
+  if (!isMasked(request)) return value
+  const stored = parameterOf(api, request).value
+  const readsSecrets =
+    api.settings['management.show_secrets'] !== 'never' || hasAccess(request.user, 'administrator')
+  return readsSecrets ? withKeptSecrets(value, stored) : value
 }
 
 /** Limits are for administrators alone, as at their own endpoint. */
