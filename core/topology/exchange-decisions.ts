@@ -2,6 +2,7 @@
 
 import { fitsShortstr } from '../../shared/bytes/utf8.ts'
 import { channelRefusal, resourceText } from '../../shared/errors.ts'
+import { nodeLimit } from '../../shared/limit-names.ts'
 import { fieldOf, fieldTypeName, textOf } from '../../shared/message/value.ts'
 import { wrongArgument } from '../../shared/message/wrong-value.ts'
 import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
@@ -13,11 +14,11 @@ import { checkForwarding } from './binding-decisions.ts'
 import { exchangesLeftUnused } from './cascade.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { decided, declarerFor, refused, unchanged } from './decision.ts'
+import { tooMany } from './limits.ts'
 import { reservedName } from './names.ts'
 import { checkNameBudget } from './policy-budget.ts'
 import {
   defaultExchangeRefusal,
-  limitReached,
   noExchange,
   preconditionFailed,
   systemExchangeRefusal,
@@ -118,7 +119,12 @@ function createExchange(
   const max = context.settings.exchangeCountMax
   if (max !== undefined && countExchanges(context) >= max) {
     const resource = resourceText('exchange', name, vhost.name)
-    return refused(limitReached(`cannot declare ${resource}: exchange limit of ${max} is reached`))
+    return refused(
+      tooMany(
+        nodeLimit('cluster_exchange_limit', max),
+        `cannot declare ${resource}: exchange limit of ${max} is reached`,
+      ),
+    )
   }
   const tooCostly = checkNameBudget(context.settings, vhost, 'exchange', name)
   if (tooCostly !== undefined) return refused(tooCostly)

@@ -3,6 +3,7 @@
 import type { Replies } from '../../shared/bus/replies.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { channelRefusal, connectionRefusal, resourceText } from '../../shared/errors.ts'
+import { nodeLimit } from '../../shared/limit-names.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import { fieldOf, fieldTypeName, textOf } from '../../shared/message/value.ts'
 import { wrongArgument } from '../../shared/message/wrong-value.ts'
@@ -23,13 +24,12 @@ import { checkForwarding } from './binding-decisions.ts'
 import { exchangesLeftUnused } from './cascade.ts'
 import type { Decision, QueueStats, RegistryContext } from './decision.ts'
 import { answered, decided, decidedWith, declarerFor, refused, unchanged } from './decision.ts'
-import { checkVhostQueues } from './limits.ts'
+import { checkVhostQueues, tooMany } from './limits.ts'
 import { DIRECT_REPLY_TO, generatedName, longQueueName, reservedName } from './names.ts'
 import { checkNameBudget } from './policy-budget.ts'
 import { locateQueue } from './queue-locator.ts'
 import {
   checkExclusive,
-  limitReached,
   lockedQueue,
   noQueue,
   notSupported,
@@ -267,7 +267,10 @@ function checkQueueLimit(
   if (max === undefined || context.topology.queuesById.size < max) {
     return checkVhostQueues(vhost, name)
   }
-  return limitReached(`cannot declare queue '${name}': queue limit in cluster (${max}) is reached`)
+  return tooMany(
+    nodeLimit('cluster_queue_limit', max),
+    `cannot declare queue '${name}': queue limit in cluster (${max}) is reached`,
+  )
 }
 
 /**

@@ -2,6 +2,8 @@
 
 import { expect, it } from 'vitest'
 import { memberJson } from '../../gateways/http/cluster.ts'
+import { Site } from '../links/site.ts'
+import { addAccount } from '../support/api-accounts.ts'
 import { describePage } from '../support/page.ts'
 import { eventually, PATIENCE_MS } from '../support/wait.ts'
 
@@ -24,6 +26,60 @@ describePage('the overview on the management page', (use) => {
       return (await api.get(`/queues/%2F/${name}`)).body.state === 'running'
     })
     await expect.poll(() => problem.allTextContents(), { timeout: PATIENCE_MS }).toEqual([])
+  })
+
+  it('counts the chosen virtual host, which the next user does not inherit', async () => {
+    const { broker } = use().clients
+    const [site, other] = [await Site.on(broker), await Site.on(broker)]
+    await site.fill('q', ['a', 'b'])
+    await other.fill('q', ['c', 'd', 'e'])
+    const tenant = await addAccount(use().clients, 'management', other.vhost)
+    const page = await use().open()
+    const ready = (count: number) =>
+      page.locator('.figure', { hasText: 'Ready' }).getByText(String(count), { exact: true })
+    await page.locator('select.vhost').selectOption(site.vhost)
+    await ready(2).waitFor()
+    await page.locator('.chart canvas').first().waitFor()
+    await page.locator('.top-end').getByText('guest', { exact: true }).click()
+    await page.getByRole('button', { name: 'Log out' }).click()
+    await page.getByLabel('User name').fill(tenant.name)
+    await page.getByLabel('Password').fill(tenant.name)
+    await page.getByRole('button', { name: 'Log in' }).click()
+    await ready(3).waitFor()
+    expect((await tenant.api.get(`/overview?vhost=${site.vhost}`)).status).toBe(404)
+
+    // The page is open while the tags change.
+    await use().api.put(`/users/${tenant.name}`, { password: tenant.name, tags: 'monitoring' })
+    await page.getByText('Open files').waitFor()
+    await use().leave()
+  })
+
+  it('leads from a limit that refuses clients to its use', async () => {
+    const { api, clients } = use()
+    const { vhost } = await Site.on(clients.broker)
+    await api.put(`/vhost-limits/${vhost}/max-connections`, { value: 1 })
+    await expect(clients.connect({ vhost })).rejects.toThrow()
+    const page = await use().open()
+    await page.locator('.problems li', { hasText: vhost }).getByText('Look at it').click()
+    await page.locator('tr', { hasText: vhost }).getByText('1 of 1, 1 refused').waitFor()
+    await use().check(page, 'limits-used')
+  })
+
+  it('fits a small phone with a long user name, paused, and without an answer', async () => {
+    const { api, clients } = use()
+    await Site.on(clients.broker)
+    const name = clients.name('somebody.with.a.long.name@example.com')
+    await api.put(`/users/${name}`, { password: name, tags: 'administrator' })
+    const page = await use().open('feature-flags', name)
+    await page.getByRole('button', { name: 'Live' }).click()
+    await use().check(page, 'frame-paused')
+    await page.route('**/api/overview*', (route) => route.fulfill({ status: 503, json: {} }))
+    await page.getByRole('button', { name: 'Paused' }).click()
+    await page.getByText('Trying again.').waitFor()
+    await use().check(page, 'frame-unanswered')
+    await use().leave()
+    use().expectComplaint('503')
+    await api.delete(`/users/${name}`)
   })
 
   it('says so when the broker leaves a request unanswered', async () => {

@@ -6,8 +6,8 @@ import { add, replace } from '../../api/conditions.ts'
 import { change, useLive } from '../../api/live.ts'
 import { DialogButton } from '../../parts/dialog.tsx'
 import { Form, TextField, textIn } from '../../parts/form.tsx'
-import { count } from '../../parts/numbers.ts'
 import { Facts, Section } from '../../parts/section.tsx'
+import { useShowLimit } from './use.tsx'
 
 export type Kind = 'user' | 'vhost'
 export type Limits = Readonly<Record<string, number>>
@@ -35,13 +35,14 @@ export function LimitsSection({ kind, name }: Props): VNode {
   const path = `${kind}-limits/${pathOf(name)}`
   const { data } = useLive<readonly { readonly value: Limits }[]>(path)
   const limits = data?.[0]?.value ?? {}
+  const showLimit = useShowLimit(kind, name)
   return (
     <Section title="Limits" acts={<LimitsButton kind={kind} name={name} limits={limits} />}>
       <Facts
-        facts={Object.entries(limitNames[kind]).map(([limit, text]) => {
-          const value = limits[limit]
-          return [text, value === undefined ? 'no limit' : count(value)]
-        })}
+        facts={Object.entries(limitNames[kind]).map(([limit, text]) => [
+          text,
+          showLimit(name, limit, limits[limit]),
+        ])}
       />
     </Section>
   )

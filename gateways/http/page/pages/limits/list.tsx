@@ -12,11 +12,12 @@ import { DialogButton } from '../../parts/dialog.tsx'
 import { Form, TextField, textIn } from '../../parts/form.tsx'
 import { Name } from '../../parts/name.tsx'
 import { ErrorNotice } from '../../parts/notice.tsx'
-import { count } from '../../parts/numbers.ts'
 import { PageHeader, Section } from '../../parts/section.tsx'
 import { Table } from '../../parts/table.tsx'
 import type { Kind, Limits } from './limits.tsx'
 import { LimitFields, LimitsButton, limitNames, saveLimits } from './limits.tsx'
+import type { ShowLimit } from './use.tsx'
+import { NodeLimits, useShowLimit } from './use.tsx'
 
 interface Limited {
   readonly name: string
@@ -32,6 +33,7 @@ export function LimitsPage(): VNode {
   return (
     <>
       <PageHeader title="Limits" />
+      <NodeLimits />
       <LimitList kind="vhost" />
       <LimitList kind="user" />
     </>
@@ -46,6 +48,7 @@ function LimitList({ kind }: { readonly kind: Kind }): VNode {
     isOwn ? `user-limits/${pathOf(session.value?.user.name ?? '')}` : `${kind}-limits`,
   )
   const limited = data?.map((each) => ({ name: each[kind], limits: each.value })) ?? []
+  const showLimit = useShowLimit(kind)
   const { noun, title } = words[kind]
   return (
     <Section
@@ -64,7 +67,7 @@ function LimitList({ kind }: { readonly kind: Kind }): VNode {
         <Table
           label={title}
           items={limited}
-          columns={columnsOf(kind, mayChange)}
+          columns={columnsOf(kind, mayChange, showLimit)}
           keyOf={({ name }) => name}
         />
       )}
@@ -72,7 +75,11 @@ function LimitList({ kind }: { readonly kind: Kind }): VNode {
   )
 }
 
-function columnsOf(kind: Kind, mayChange: boolean): readonly Column<Limited>[] {
+function columnsOf(
+  kind: Kind,
+  mayChange: boolean,
+  showLimit: ShowLimit,
+): readonly Column<Limited>[] {
   const { list, noun } = words[kind]
   const acts: Column<Limited> = {
     field: '',
@@ -100,7 +107,7 @@ function columnsOf(kind: Kind, mayChange: boolean): readonly Column<Limited>[] {
         title,
         width: 140,
         isNumber: true,
-        show: ({ limits }) => count(limits[limit]) || 'no limit',
+        show: ({ limits, name }) => showLimit(name, limit, limits[limit]),
       }),
     ),
     ...(mayChange ? [acts] : []),
