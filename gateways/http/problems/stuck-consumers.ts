@@ -102,10 +102,11 @@ function withClient(
   problem: Problem,
   backlog: BackloggedQueue,
   consumer: FullConsumer,
-  { containerId, name, properties, user }: ConnectionFacts,
+  { connectedAt, containerId, name, properties, user }: ConnectionFacts,
 ): Problem {
   const own = textOf(fieldOf(properties, 'connection_name')) ?? containerId
-  const path = `/api/connections/${encodeURIComponent(name)}`
+  // A later connection can have the same name.
+  const path = `/api/connections/${encodeURIComponent(name)}?connected_at=${connectedAt}`
   return {
     ...problem,
     text: sentenceAbout(`Client '${own ?? name}' of user '${user}'`, backlog, consumer),

@@ -155,7 +155,9 @@ test.each([
         code: 'consumers_stuck',
         text: `Client 'billing' of user 'app' holds 10 messages of queue 'orders' and has acknowledged none for 20 seconds, while ${waiting} messages wait.`,
         since: node.now - 20_000,
-        remedy: { request: { method: 'DELETE', path: '/api/connections/a%20-%3E%20b' } },
+        remedy: {
+          request: { method: 'DELETE', path: '/api/connections/a%20-%3E%20b?connected_at=7' },
+        },
       },
     ])
   },
