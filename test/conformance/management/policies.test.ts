@@ -145,10 +145,10 @@ describeBrokers(
       const vhost = await addVhost(use())
       const value = { pattern: '.*', definition: { 'max-length': 1 } }
       for (const [component, body, reason] of [
-        ['shovel', {}, 'value'],
+        ['shovel', {}, 'the field value is missing'],
         ['other', { value: 1 }, 'component other not found'],
         ['policy', { value }, 'policies may not be set using this method'],
-        ['vhost-limits', { value: null }, 'not a list null'],
+        ['vhost-limits', { value: null }, 'the value has to be an object with limits, but is null'],
       ] as const) {
         const refused = await admin.put(`/parameters/${component}/${vhost}/x`, body)
         expect(refused.status).toBe(400)
