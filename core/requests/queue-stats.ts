@@ -1,5 +1,6 @@
 // Tells the registry the counts of a queue, and seals it for a deletion that depends on them.
 
+import { deletionRefusal } from '../state/queue-marks.ts'
 import { isGranted } from '../state/queue-seals.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { StreamQueue } from '../stream/stream-queue.ts'
@@ -19,7 +20,8 @@ export function tellStats(
   const { generation } = seals
   // During a takeover, a queue whose consumers are not back yet looks unused.
   takeover.whenRestored(() => {
-    const stats = statsOf(state, takeover, queue)
+    const change = seal.ifMarked && deletionRefusal(state.queues.loaded.get(queue), seal.ifMarked)
+    const stats = { ...statsOf(state, takeover, queue), ...(change && { change }) }
     // The answer for an earlier link reaches nobody, so nobody would lift its seal.
     if (seals.generation === generation && isGranted(seal, stats)) seals.set(seal)
     answer(stats)

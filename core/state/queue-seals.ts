@@ -15,7 +15,12 @@ const rememberedMax = 10_000
 
 /** Whether the shard sets the seal if the queue has these counts. */
 export function isGranted({ ifEmpty, ifUnused }: QueueSeal, stats: QueueStats): boolean {
+  if (stats.change !== undefined) return false
   return !(ifEmpty && stats.messages > 0) && !(ifUnused && stats.consumers > 0)
+}
+
+function refusesMessages({ ifEmpty, ifMarked }: QueueSeal): boolean {
+  return ifEmpty || ifMarked?.withLater === false
 }
 
 export class QueueSeals {
@@ -32,7 +37,7 @@ export class QueueSeals {
 
   set(seal: QueueSeal): void {
     this.update(seal.queue, [...this.of(seal.queue), seal])
-    if (seal.ifEmpty) this.foundEmpty.set(String(seal.queue), true)
+    if (refusesMessages(seal)) this.foundEmpty.set(String(seal.queue), true)
   }
 
   lift({ id, queue }: QueueSeal): void {
@@ -50,7 +55,7 @@ export class QueueSeals {
     return this.of(queue).some(({ ifUnused }) => ifUnused)
   }
 
-  /** Whether a deletion has recently relied on the queue being empty. */
+  /** Whether a deletion has recently relied on the queue being empty, or having no further messages. */
   wasFoundEmpty(queue: number): boolean {
     return this.foundEmpty.has(String(queue))
   }
@@ -58,7 +63,7 @@ export class QueueSeals {
   /** Tells a queue whether it is sealed. That is also needed when it is loaded. */
   applyTo(queue: Queue | undefined): void {
     if (queue instanceof MessageQueue || queue instanceof StreamQueue)
-      queue.setSealed(this.of(queue.id).some(({ ifEmpty }) => ifEmpty))
+      queue.setSealed(this.of(queue.id).some(refusesMessages))
   }
 
   private of(queue: number): readonly QueueSeal[] {

@@ -1,6 +1,7 @@
 // The decisions of the registry, and what it needs to make them.
 
 import type { Done } from '../../shared/bus/answered.ts'
+import type { MarkCondition } from '../../shared/bus/mark-condition.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import type { QueueTypeName } from '../../shared/queue-settings.ts'
 import type { PasswordRules } from '../../shared/topology/passwords.ts'
@@ -30,11 +31,14 @@ export type Decision<Reply = Done> =
 export interface QueueStats {
   readonly messages: number
   readonly consumers: number
+  /** Why the queue is no longer as the mark of a deletion says. */
+  readonly change?: Refusal | undefined
 }
 
 export interface DeleteConditions {
   readonly ifEmpty: boolean
   readonly ifUnused: boolean
+  readonly ifMarked?: MarkCondition | undefined
 }
 
 /** Keeps the conditions of one deletion true (see core/state/queue-seals.ts). */

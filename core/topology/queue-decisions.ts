@@ -86,18 +86,19 @@ export function deleteQueue(
   const locked = checkExclusive(queue, actor.owner)
   if (locked !== undefined) return refused(locked)
   if (stats === undefined) {
-    const { ifEmpty, ifUnused } = op
-    const needsSeal = queue.type !== 'quorum' && (ifEmpty || ifUnused)
+    const { ifEmpty, ifMarked, ifUnused } = op
+    const needsSeal = ifMarked !== undefined || (queue.type !== 'quorum' && (ifEmpty || ifUnused))
     return {
       kind: 'needsQueueStats',
       queue,
-      ...(needsSeal && { conditions: { ifEmpty, ifUnused } }),
+      ...(needsSeal && { conditions: { ifEmpty, ifUnused, ...(ifMarked && { ifMarked }) } }),
     }
   }
   const resource = resourceText('queue', name, vhost.name)
   if (queue.type === 'quorum' && (op.ifUnused || op.ifEmpty)) {
     return refused(conditionalDelete(resource, op.ifUnused ? 'if-unused' : 'if-empty'))
   }
+  if (stats.change !== undefined) return refused(stats.change)
   if (op.ifUnused && stats.consumers > 0) return refused(preconditionFailed(`${resource} in use`))
   if (op.ifEmpty && stats.messages > 0) return refused(preconditionFailed(`${resource} not empty`))
   return decidedWith(queueDeletion([queue]), { messages: stats.messages })

@@ -10,6 +10,7 @@ import type { Grant, Permission } from '../topology/rights.ts'
 import type { TopologyChange } from '../topology/topology-change.ts'
 import type { ClientChange } from './client-change.ts'
 import type { OperatorCommand } from './commands.ts'
+import type { MarkCondition } from './mark-condition.ts'
 import type { Replies, RequestName } from './replies.ts'
 import type { StreamOp } from './stream-op.ts'
 
@@ -222,6 +223,7 @@ export type ControlOp =
       readonly ifEmpty: boolean
       /** A queue of another type than `stream` stays, and is reported as not found. */
       readonly ifStream?: boolean
+      readonly ifMarked?: MarkCondition | undefined
     }
   /** [owner] */
   | { readonly op: 'queuePurge'; readonly connection: number; readonly queue: string }

@@ -1,13 +1,14 @@
 // Publishing messages, and reading them from queues.
 
 import { Readable } from 'node:stream'
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { integer } from '../../host/setting-lookup.ts'
 import type { Api, Query } from '../api.ts'
-import { answerDone, bodyOf, paramsOf } from '../api.ts'
+import { answerDone, bodyOf, paramsOf, queryOf } from '../api.ts'
 import { badRequest, noSuch } from '../api-error.ts'
-import { integerOf, requireFields, shortTextOf } from '../body-fields.ts'
+import { integerOf, requireFields, shortTextOf, textOf } from '../body-fields.ts'
 import type { Json } from '../lists/list.ts'
+import { markedStatus } from '../messages/marks.ts'
 import {
   payloadFromJson,
   payloadToJson,
@@ -20,6 +21,7 @@ import type { ReadMessage, ReadOptions } from '../messages/reading.ts'
 import { acknowledgeModes, readMessages, smallAnswerBytes } from '../messages/reading.ts'
 import { textInTurns } from '../turns.ts'
 import { findExchange } from './exchanges.ts'
+import { queueNameOf } from './queue-name.ts'
 import { knownQueue, queueOf } from './queues.ts'
 
 const management = { config: { access: 'management' } } as const
@@ -64,13 +66,23 @@ export function addMessageRoutes(server: FastifyInstance, api: Api): void {
     }),
   )
 
-  server.delete('/api/queues/:vhost/:queue/contents', management, (request, reply) =>
-    api.inVhost(request, async (session) => {
+  server.delete('/api/queues/:vhost/:queue/contents', management, async (request, reply) => {
+    const mark = textOf(queryOf(request)['mark'], 'mark')
+    if (mark !== undefined) return purgeMarked(api, request, mark)
+    return api.inVhost(request, async (session) => {
       const { name, shard } = queueOf(api, request)
       await session.ask<'queuePurge'>({ op: 'queuePurge', queue: name }, shard)
       return answerDone(reply)
-    }),
-  )
+    })
+  })
+}
+
+async function purgeMarked(api: Api, request: FastifyRequest, mark: string): Promise<Json> {
+  const name = queueNameOf(api, request)
+  await api.checkAccess(request, 'queue', name.queue, 'read')
+  await markedStatus(api, name)
+  const { messages } = await api.command({ op: 'purgeMarked', ...name, mark })
+  return { messages }
 }
 
 function readOptionsOf(json: Query): ReadOptions {
