@@ -229,7 +229,9 @@ export interface ReadMessage {
   /** Only of one that waits. Unlike the position, it never names another message. */
   readonly id?: string
   readonly position?: number
-  /** Only in a live tail. The time is in milliseconds since 1970. */
+  /** Only in a stream. */
+  readonly offset?: number
+  /** Only in a live tail, and the time in a stream too. The time is in milliseconds since 1970. */
   readonly sequence?: number
   readonly arrived_at?: number
 }

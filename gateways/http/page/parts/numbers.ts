@@ -84,3 +84,9 @@ export function exactDuration(ms: number): string {
 export function clock(ms: number, withSeconds = true): string {
   return new Date(ms).toTimeString().slice(0, withSeconds ? 8 : 5)
 }
+
+/** 2026-01-31 17:45:03, in the reader's zone. */
+export function dateAndTime(ms: number): string {
+  const local = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000)
+  return `${local.toISOString().split('T')[0]} ${clock(ms)}`
+}
