@@ -3,7 +3,7 @@
 
 import { fitsShortstr } from '../../shared/bytes/utf8.ts'
 import type { Refusal } from '../../shared/errors.ts'
-import { explanationOf, resourceText } from '../../shared/errors.ts'
+import { explanationOf, plainTextOf, resourceText } from '../../shared/errors.ts'
 import { expiryMsMax } from '../../shared/message/expiration.ts'
 import { sameFieldValue } from '../../shared/message/field-equality.ts'
 import type { FieldTable, FieldType, FieldValue } from '../../shared/message/value.ts'
@@ -239,6 +239,8 @@ const queueArguments: readonly ArgumentRule[] = [
   },
 ]
 
+export const queueArgumentNames: readonly string[] = queueArguments.map(({ name }) => name)
+
 const consumerArguments: readonly ArgumentRule[] = [
   { name: 'x-priority', types: notStream, ...integer },
   { name: 'x-cancel-on-ha-failover', types: queueTypes, ...bool },
@@ -255,22 +257,27 @@ function checkArguments(
   type: QueueTypeName,
   args: FieldTable,
 ): Refusal | undefined {
+  const refusals: Refusal[] = []
   for (const rule of rules) {
     const value = fieldOf(args, rule.name)
     if (value === undefined || !rule.types.includes(type)) continue
     const refusal = checkArgument(rule, value, args, name, vhost)
-    if (refusal !== undefined) return refusal
+    if (refusal !== undefined) refusals.push(refusal)
   }
   for (const [key] of args) {
     const rule = rules.find((candidate) => candidate.name === key)
     if (rule === undefined || rule.types.includes(type)) continue
     const resource = resourceText('queue', name, vhost)
-    return preconditionFailed(
-      `invalid arg '${key}' for ${resource} of queue type ${queueTypeModule(type)}`,
-      `the argument ${key} is for queues of the type ${anyOf(rule.types)}, not ${type}`,
+    refusals.push(
+      preconditionFailed(
+        `invalid arg '${key}' for ${resource} of queue type ${queueTypeModule(type)}`,
+        `the argument ${key} is for queues of the type ${anyOf(rule.types)}, not ${type}`,
+      ),
     )
   }
-  return undefined
+  // Clients get the first, as from RabbitMQ. People want to mend all at once.
+  const [first] = refusals
+  return first && { ...first, plain: refusals.map(plainTextOf).join('; ') }
 }
 
 // Reasons are written as Erlang terms, since RabbitMQ's error texts have them so: {value_negative,-5}, or a

@@ -137,20 +137,22 @@ export function unknownKeys(definition: PolicyDefinition, operator: boolean): st
 
 /** Checks the values of the known keys of a definition. Returns the text of the error, or undefined. */
 export function checkPolicyValues(definition: PolicyDefinition): string | undefined {
+  const problems: string[] = []
   for (const name of Object.keys(definition).sort()) {
     const known = Object.hasOwn(keys, name) ? keys[name] : undefined
     const value = definition[name]
     if (typeof value === 'string' && value.length > textLengthMax)
-      return `${name} may have at most ${textLengthMax} characters`
-    if (known !== undefined && !known.valid(value)) {
-      return wrongValue(`the setting ${name}`, known.wanted, value)
-    }
+      problems.push(`${name} may have at most ${textLengthMax} characters`)
+    else if (known !== undefined && !known.valid(value))
+      problems.push(wrongValue(`the setting ${name}`, known.wanted, value))
   }
-  if (federationKeys.filter((name) => Object.hasOwn(definition, name)).length < 2) return undefined
-  return (
-    'cannot specify federation-upstream, federation-upstream-set, or ' +
-    'federation-upstream-pattern together'
-  )
+  if (federationKeys.filter((name) => Object.hasOwn(definition, name)).length > 1) {
+    problems.push(
+      'cannot specify federation-upstream, federation-upstream-set, or ' +
+        'federation-upstream-pattern together',
+    )
+  }
+  return problems.length === 0 ? undefined : problems.join('; ')
 }
 
 /** Whether a policy with this definition can apply to queues of this type. */
