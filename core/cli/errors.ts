@@ -3,7 +3,7 @@
 /** RabbitMQ's tools have the same exit codes, which come from sysexits.h. */
 export const exitCodes = {
   done: 0,
-  /** `warren status` has found an urgent problem. */
+  /** `warren status` has found an urgent problem, or `apply` leaves a difference. */
   failed: 1,
   usage: 64,
   data: 65,

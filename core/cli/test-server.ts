@@ -67,14 +67,14 @@ async function run(options: TestServerOptions): Promise<void> {
 
 async function brokerOptions(options: TestServerOptions): Promise<BrokerOptions> {
   const { usualListeners } = await import('../embedded/settings.ts')
-  const { parseFileText } = await import('../../shared/definitions/file-text.ts')
+  const { decodeFile, parseFileText } = await import('../../shared/definitions/file-text.ts')
   const { definitions: file, set = [] } = options
   const settings = Object.fromEntries(set.map((text) => text.split(/=(.*)/s).concat('')))
   return {
     clock: options.manualClock ? 'manual' : 'running',
     settings: options.ephemeral ? settings : { ...usualListeners(settings), ...settings },
     definitions:
-      file === undefined ? undefined : Object(await parseFileText(readFileSync(file, 'utf8'))),
+      file === undefined ? undefined : Object(await parseFileText(decodeFile(readFileSync(file)))),
     onLog: options.log && ((line) => process.stderr.write(`${JSON.stringify(line)}\n`)),
   }
 }

@@ -2,9 +2,12 @@
 
 import { extname } from 'node:path'
 import type { EmbeddedGatewayModule } from '../../shared/bus/embedded-gateway.ts'
-import type { Definitions } from '../../shared/definitions/definitions.ts'
+import { faultsText } from '../../shared/definitions/faults.ts'
+import type { SendCommand } from '../../shared/definitions/import.ts'
 import { importSteps, runSteps } from '../../shared/definitions/import.ts'
+import type { ReadDefinitions } from '../../shared/definitions/reader.ts'
 import { readDefinitions } from '../../shared/definitions/reader.ts'
+import { tryImport } from '../../shared/definitions/trial.ts'
 import { createLog } from '../../shared/log.ts'
 import type { Broker, BrokerOptions } from './api.ts'
 import { checkChoice, checkCount, checkOptions, durationMs } from './arguments.ts'
@@ -22,7 +25,7 @@ export async function startBroker(options: BrokerOptions): Promise<Broker> {
   checkChoice('clock', options.clock, ['manual', 'running'])
   checkCount('now', options.now?.valueOf(), 0)
   const config = configOf(options)
-  const definitions = options.definitions && readDefinitions(options.definitions).definitions
+  const definitions = options.definitions && readDefinitions(options.definitions)
   const log = createLog((level, message, fields) => options.onLog?.({ level, message, ...fields }))
   const url = new URL(`../../gateways/embedded/index${extname(import.meta.url)}`, import.meta.url)
     .href
@@ -112,14 +115,22 @@ function brokerOf(
 async function startNode(
   parts: NodeParts,
   clock: TestClock,
-  definitions: Definitions | undefined,
+  file: ReadDefinitions | undefined,
 ): Promise<EmbeddedNode> {
   const node = new EmbeddedNode(parts, clock)
-  if (definitions === undefined) return node
-  const { refused } = await runSteps(importSteps(definitions), (command) => node.command(command))
-  if (refused === undefined) return node
+  const problem = file && (await importFile(file, (command) => node.command(command)))
+  if (problem === undefined) return node
   await stopNode(node)
-  throw new RangeError(`definitions: ${refused.label}: ${refused.error.text}`)
+  throw new RangeError(`definitions: ${problem}`)
+}
+
+/** Returns why it has failed, if it has. */
+async function importFile(file: ReadDefinitions, send: SendCommand): Promise<string | undefined> {
+  const steps = [...importSteps(file.definitions)]
+  const [{ faults } = file] = await tryImport([{ file, steps }], send)
+  if (faults.length > 0) return faultsText(faults)
+  const refused = await runSteps(steps, send)
+  return refused && `${refused.label}: ${refused.error.text}`
 }
 
 /** Clients hear of a shutdown first, since most libraries throw when their socket just ends. */

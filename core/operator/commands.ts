@@ -78,6 +78,9 @@ export function runCommand<K extends CommandName>(
       ask,
       done as Done<'tryRoute'>,
     )
+  } else if (name === 'tryCommands') {
+    const { commands } = command as CommandOf<'tryCommands'>
+    registry.trials.add(commands, (findings) => (done as Done<'tryCommands'>)({ findings }))
   } else if (decides(name)) {
     // A command that is not for the shards belongs to the registry, but the compiler cannot infer
     // that.

@@ -29,6 +29,7 @@ import { RowBatch } from '../store/metadata/row-batch.ts'
 import type { Decision, DeleteConditions, QueueSeal, QueueStats } from '../topology/decision.ts'
 import { refused } from '../topology/decision.ts'
 import type { OperatorRequest } from '../topology/operator-declarations.ts'
+import { noStats } from '../topology/operator-declarations.ts'
 import type { Registry } from '../topology/registry.ts'
 import type {
   Actor,
@@ -40,6 +41,7 @@ import type {
 } from '../topology/registry-op.ts'
 import type { IdRenewalParts } from './id-renewal.ts'
 import { IdRenewal } from './id-renewal.ts'
+import { Trials } from './trials.ts'
 
 /** The answer to a request to the registry. */
 export type RegistryAnswer<K extends RegistryOpName> = Answered<RegistryReplies[K]>
@@ -100,6 +102,7 @@ export class Declarations {
    * disk yet.
    */
   readonly topology: Topology
+  readonly trials: Trials
   private readonly registry: Registry
   private readonly context: DeclarationsContext
   private readonly batch: RowBatch
@@ -126,6 +129,7 @@ export class Declarations {
   constructor(registry: Registry, topology: Topology, context: DeclarationsContext) {
     this.registry = registry
     this.topology = topology
+    this.trials = new Trials(registry, topology)
     this.context = context
     this.batch = new RowBatch()
     this.open = []
@@ -261,6 +265,7 @@ export class Declarations {
     }
     if (this.continueList() || this.ownerSteps.length > 0) any = true
     this.ownerSteps.shift()?.()
+    if (this.trials.turn()) any = true
     if (!metadata.refuses && this.held.length > 0) {
       any = true
       for (const again of this.held.splice(0)) again()
@@ -517,9 +522,6 @@ function isLogin({ op }: RegistryOp): boolean {
 function isAddition({ change }: TopologyChange): boolean {
   return change === 'bound' || change === 'exchangeDeclared' || change === 'queueDeclared'
 }
-
-/** Operators delete queues whatever is in them. */
-const noStats: QueueStats = { messages: 0, consumers: 0 }
 
 const notStored = channelRefusal(
   'diskFull',

@@ -7,19 +7,17 @@ import { get as getPlain } from 'node:http'
 import type { RequestOptions } from 'node:https'
 import { get as getSecurely } from 'node:https'
 import { join } from 'node:path'
-import { text as textOf } from 'node:stream/consumers'
+import { buffer } from 'node:stream/consumers'
 import type { Config } from '../../shared/config/schema.ts'
-import type { Definitions } from '../../shared/definitions/definitions.ts'
-import { parseFileText } from '../../shared/definitions/file-text.ts'
-import { DefinitionsError } from '../../shared/definitions/json-item.ts'
+import { DefinitionsError } from '../../shared/definitions/faults.ts'
+import { decodeFile, parseFileText } from '../../shared/definitions/file-text.ts'
+import type { ReadDefinitions } from '../../shared/definitions/reader.ts'
 import { readDefinitions } from '../../shared/definitions/reader.ts'
 
-/** One file, ready to be imported. */
-export interface DefinitionsFile {
+/** One file, ready to be tried. */
+export interface DefinitionsFile extends ReadDefinitions {
   /** Its path or URL. */
   readonly origin: string
-  readonly definitions: Definitions
-  readonly warnings: readonly string[]
 }
 
 export interface ConfiguredDefinitions {
@@ -34,53 +32,55 @@ const answerMs = 120_000
 /** All clients of a cluster wait for this download. */
 const takeoverAnswerMs = 2000
 
-/** Reads all of them; throws a DefinitionsError that says which one cannot be used, and why. */
+/** Reads all of them; throws a DefinitionsError that says which one cannot be read, and why. */
 export async function readConfiguredDefinitions(
   config: Config,
   isTakeover = false,
 ): Promise<ConfiguredDefinitions> {
   const { load_definitions: path, 'definitions.https.url': url } = config
-  const texts = path === '' ? [] : readFiles(path)
+  const files = path === '' ? [] : readFiles(path)
   if (url !== '')
-    texts.push({
+    files.push({
       origin: url,
-      text: await download(url, config, isTakeover ? takeoverAnswerMs : answerMs),
+      bytes: await download(url, config, isTakeover ? takeoverAnswerMs : answerMs),
     })
   const hash = createHash('sha256')
-  for (const { text } of texts) hash.update(`${text.length}:${text}`)
-  return { files: await Promise.all(texts.map(parse)), hash: hash.digest('hex') }
+  for (const { bytes } of files) {
+    const text = bytes.toString()
+    hash.update(`${text.length}:${text}`)
+  }
+  return { files: await Promise.all(files.map(parse)), hash: hash.digest('hex') }
 }
 
-interface FileText {
+interface FileBytes {
   readonly origin: string
-  readonly text: string
+  readonly bytes: Buffer
 }
 
 /** A file, or those of a folder by their names. */
-function readFiles(path: string): FileText[] {
+function readFiles(path: string): FileBytes[] {
   try {
-    if (!statSync(path).isDirectory()) return [{ origin: path, text: readFileSync(path, 'utf8') }]
+    if (!statSync(path).isDirectory()) return [{ origin: path, bytes: readFileSync(path) }]
     return readdirSync(path)
       .filter((name) => !name.startsWith('.'))
       .sort()
       .map((name) => join(path, name))
       .filter((file) => statSync(file).isFile())
-      .map((file) => ({ origin: file, text: readFileSync(file, 'utf8') }))
+      .map((file) => ({ origin: file, bytes: readFileSync(file) }))
   } catch (error) {
     throw new DefinitionsError(`load_definitions: ${messageOf(error)}`)
   }
 }
 
-async function parse({ origin, text }: FileText): Promise<DefinitionsFile> {
+async function parse({ origin, bytes }: FileBytes): Promise<DefinitionsFile> {
   try {
-    const { definitions, warnings } = readDefinitions(await parseFileText(text))
-    return { origin, definitions, warnings }
+    return { origin, ...readDefinitions(await parseFileText(decodeFile(bytes))) }
   } catch (error) {
     throw new DefinitionsError(`definitions in ${origin}: ${messageOf(error)}`)
   }
 }
 
-async function download(url: string, config: Config, limitMs: number): Promise<string> {
+async function download(url: string, config: Config, limitMs: number): Promise<Buffer> {
   // In a malformed URL, the password cannot be found and hidden.
   if (!URL.canParse(url)) throw new DefinitionsError('definitions.https.url is not a valid URL')
   try {
@@ -89,7 +89,7 @@ async function download(url: string, config: Config, limitMs: number): Promise<s
     for (let i = 0; i <= redirectsMax; i++) {
       const response = await request(at, options)
       const { statusCode = 0, headers } = response
-      if (statusCode >= 200 && statusCode < 300) return await textOf(response)
+      if (statusCode >= 200 && statusCode < 300) return await buffer(response)
       response.resume()
       if (headers.location === undefined) throw new Error(`the server answers ${statusCode}`)
       at = new URL(headers.location, at)

@@ -1,9 +1,11 @@
 // Imports the definitions that the configuration names, before clients are let in.
 
+import { faultsText } from '../../shared/definitions/faults.ts'
 import type { SendCommand } from '../../shared/definitions/import.ts'
 import { importSteps, runSteps } from '../../shared/definitions/import.ts'
 import { lastImportParameter } from '../../shared/definitions/last-import.ts'
-import { logWarnings } from '../../shared/definitions/warnings.ts'
+import { tryImport } from '../../shared/definitions/trial.ts'
+import { firstWarnings, logWarnings } from '../../shared/definitions/warnings.ts'
 import type { Log } from '../../shared/log.ts'
 import type { ConfiguredDefinitions, DefinitionsFile } from './definitions-files.ts'
 
@@ -22,16 +24,22 @@ export async function importConfiguredDefinitions(
     log.info('definitions are unchanged since the last import')
     return undefined
   }
-  for (const file of files) {
+  const tried = files.map((file) => ({ file, steps: importSteps(file.definitions) }))
+  const found = await tryImport(tried, send)
+  const faults = files.flatMap(({ origin }, at) =>
+    (found[at]?.faults ?? []).map((fault) => `definitions in ${origin}: ${fault}`),
+  )
+  if (faults.length > 0) return faultsText(faults)
+  for (const [at, file] of files.entries()) {
     const since = performance.now()
     const total = Object.values(file.definitions).reduce((sum, { length }) => sum + length, 0)
     let nextReport = since + reportMs
-    const { refused, warnings } = await runSteps(importSteps(file.definitions), send, (done) => {
+    const refused = await runSteps(importSteps(file.definitions), send, (done) => {
       if (performance.now() < nextReport) return
       nextReport = performance.now() + reportMs
       log.info(`importing definitions from ${file.origin}: ${done} of ${total}`)
     })
-    logWarnings(log, file.origin, [...file.warnings, ...warnings])
+    logWarnings(log, file.origin, firstWarnings(found[at]?.warnings ?? []))
     if (refused?.error.reason === 'diskFull') {
       log.error(`definitions in ${file.origin} are not imported: ${refused.error.text}`, {
         code: 'disk_write_failed',

@@ -208,7 +208,7 @@ async function readDefinitions(
 ): Promise<ConfiguredDefinitions | undefined | 'unusable'> {
   if (!loadsDefinitions(config)) return undefined
   const { readConfiguredDefinitions } = await import('./definitions-files.ts')
-  const { DefinitionsError } = await import('../../shared/definitions/json-item.ts')
+  const { DefinitionsError } = await import('../../shared/definitions/faults.ts')
   await leader?.activated
   try {
     return await readConfiguredDefinitions(config, leader?.isTakeover)

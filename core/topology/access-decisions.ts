@@ -5,6 +5,7 @@ import type { Refusal } from '../../shared/errors.ts'
 import type { UserPasswords } from '../../shared/topology/passwords.ts'
 import {
   hashPassword,
+  isBase64,
   isHashingAlgorithm,
   passwordFieldsOf,
   passwordProblem,
@@ -107,6 +108,8 @@ function setLogin(context: RegistryContext, op: CommandOf<'addUser'>): Decision 
   if (!isHashingAlgorithm(algorithm)) {
     return refused(preconditionFailed(`unknown hashing algorithm '${algorithm}'`))
   }
+  const unreadable = hashProblem(op)
+  if (unreadable !== undefined) return refused(preconditionFailed(unreadable))
   const problem =
     op.password === undefined || op.isValidated
       ? undefined
@@ -124,6 +127,22 @@ function setLogin(context: RegistryContext, op: CommandOf<'addUser'>): Decision 
     expiresAt: keepsExpiry ? old.expiresAt : (op.expiresAt ?? undefined),
     additionalPasswords: op.additionalPasswords ?? old?.additionalPasswords,
   })
+}
+
+/** No password would ever match such a hash. */
+function hashProblem({
+  passwordHash = '',
+  additionalPasswords = [],
+}: CommandOf<'addUser'>): string | undefined {
+  if (!isBase64(passwordHash))
+    return 'password_hash is not base64: `warren hash_password` makes one'
+  for (const { name, hashingAlgorithm, passwordHash: hash } of additionalPasswords) {
+    if (!isBase64(hash))
+      return `the password_hash of the additional password '${name}' is not base64`
+    if (!isHashingAlgorithm(hashingAlgorithm))
+      return `unknown hashing algorithm '${hashingAlgorithm}'`
+  }
+  return undefined
 }
 
 function plainPasswordProblem(

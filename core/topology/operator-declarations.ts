@@ -5,6 +5,7 @@ import type { Declaration } from '../../shared/definitions/declared-topology.ts'
 import { nodeUser } from '../../shared/topology/permissions.ts'
 import type { Topology } from '../../shared/topology/topology.ts'
 import { bindingIdentity } from '../../shared/topology/topology.ts'
+import type { QueueStats } from './decision.ts'
 import type { Actor, DeclareOp } from './registry-op.ts'
 
 /** What the registry is to decide. */
@@ -12,6 +13,9 @@ export interface OperatorRequest {
   readonly op: DeclareOp
   readonly actor: Actor
 }
+
+/** Operators delete queues whatever is in them. */
+export const noStats: QueueStats = { messages: 0, consumers: 0 }
 
 /** What declares it; undefined where it is there, even if it is declared otherwise. */
 export function declareIfMissing(
@@ -49,7 +53,7 @@ export function declareIfMissing(
   return bindingRequest(declaration, 'queueBind', 'exchangeBind')
 }
 
-/** What deletes it, with its messages; undefined where it is not there. */
+/** What deletes it, with its messages; undefined where it is not there, or another one has its name by now. */
 export function deleteIfThere(
   topology: Topology,
   declaration: Declaration,
@@ -68,16 +72,20 @@ export function deleteIfThere(
 
 function isThere(topology: Topology, declaration: Declaration): boolean {
   if ('exchange' in declaration) {
-    const { vhost, name } = declaration.exchange
-    return topology.vhosts.get(vhost)?.exchanges.has(name) === true
+    const { id, vhost, name } = declaration.exchange
+    return isMeant(topology.vhosts.get(vhost)?.exchanges.get(name), id)
   }
   if ('queue' in declaration) {
-    const { vhost, name } = declaration.queue
-    return topology.vhosts.get(vhost)?.queues.has(name) === true
+    const { id, vhost, name } = declaration.queue
+    return isMeant(topology.vhosts.get(vhost)?.queues.get(name), id)
   }
   const { vhost, source } = declaration.binding
   const exchange = topology.vhosts.get(vhost)?.exchanges.get(source)
   return exchange?.outbound.has(bindingIdentity(declaration.binding)) === true
+}
+
+function isMeant(found: { readonly id: number } | undefined, id: number | undefined): boolean {
+  return found !== undefined && (id ?? found.id) === found.id
 }
 
 function bindingRequest(

@@ -12,7 +12,8 @@ import { checkPolicyValues, unknownKeys } from '../../shared/topology/policy-key
 import { scopeProblems } from '../../shared/topology/policy-scope.ts'
 import type { VhostRecord } from '../../shared/topology/records.ts'
 import type { Decision, RegistryContext } from './decision.ts'
-import { answered, decided, refused } from './decision.ts'
+import { answered, decided, refused, unchanged } from './decision.ts'
+import { limitOf } from './limits.ts'
 import { checkPolicyBudget } from './policy-budget.ts'
 import { badRequest, noExchange, noQueue, noSuch } from './refusals.ts'
 
@@ -189,6 +190,9 @@ export function setVhostLimits(
   const problem = checkLimits(op.limits, vhostLimitNames)
   if (problem !== undefined) return refused(validationFailed([problem]))
   const limits = mergedLimits(op.replace ? {} : vhost.limits, op.limits)
+  const queuesBy = (given: Limits): number =>
+    limitOf(given, 'max-queues') ?? Number.POSITIVE_INFINITY
+  if (op.ifMoreQueues === true && queuesBy(limits) <= queuesBy(vhost.limits)) return unchanged()
   return decided([{ change: 'vhostLimitsSet', vhost: vhost.id, limits }])
 }
 
@@ -232,8 +236,9 @@ function checkDefinition(value: unknown, operator: boolean): string | undefined 
   const unknown = unknownKeys(definition, operator)
   const known = Object.entries(definition).filter(([name]) => !unknown.includes(name))
   const wrong = checkPolicyValues(Object.fromEntries(known))
-  if (wrong !== undefined || unknown.length === 0) return wrong
-  return `${operator ? 'operator policies' : 'policies'} have no setting ${anyOf(unknown)}`
+  if (unknown.length === 0) return wrong
+  const absent = `${operator ? 'operator policies' : 'policies'} have no setting ${anyOf(unknown)}`
+  return wrong === undefined ? absent : `${wrong}; ${absent}`
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

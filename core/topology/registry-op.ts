@@ -166,6 +166,7 @@ export type RegistryCommandName = Exclude<
   | DelayCommandName
   | ClientCommandName
   | DeclarationCommandName
+  | 'tryCommands'
   | RouteCommandName
   | TraceCommandName
 >

@@ -73,6 +73,11 @@ export class Registry {
     this.#context = { topology, settings, nextId: () => topology.lastId + ++this.#idsTaken }
   }
 
+  /** A registry with the same settings for another topology. */
+  on(topology: Topology): Registry {
+    return new Registry(topology, this.#context.settings)
+  }
+
   /**
    * Decides a request. `actor` is the connection that asks; undefined for operators and the node itself.
    * If the first decision was `needsQueueStats`, the caller asks again and gives the `stats`.

@@ -19,6 +19,7 @@ import type { TraceCommand, TraceReplies } from './trace-commands.ts'
 export type OperatorCommand =
   | (SettingCommand & CommandConditions)
   | DeclarationCommand
+  | TrialCommand
   | QueueCommand
   | DelayedMessageCommand
   | ClientCommand
@@ -159,6 +160,8 @@ export type LimitCommand =
       readonly vhost: string
       readonly limits: Readonly<Record<string, unknown>>
       readonly replace?: boolean
+      /** Nothing changes unless these limits allow more queues than the present ones. */
+      readonly ifMoreQueues?: boolean
     }
   | {
       readonly op: 'setUserLimits'
@@ -177,6 +180,22 @@ export interface DeclarationCommand {
    */
   readonly op: 'declareMissing' | 'deleteDeclared'
   readonly items: readonly Declaration[]
+}
+
+/** Finds out which commands the registry would refuse if they came in this order. Nothing changes. */
+export interface TrialCommand {
+  readonly op: 'tryCommands'
+  /** Each is packed by itself, so that no thread has to handle 100,000 declarations in one piece. */
+  readonly commands: readonly Uint8Array[]
+}
+
+export interface TrialFinding {
+  /** The index of the command, and that of the item in a command of many declarations. */
+  readonly command: number
+  readonly index: number
+  readonly text: string
+  /** False: it would be carried out, but hardly as it is meant. */
+  readonly isRefusal: boolean
 }
 
 export type QueueCommand =
@@ -386,6 +405,7 @@ export interface CommandReplies extends RouteReplies, TraceReplies {
   }
   readonly declareMissing: DeclarationProgress
   readonly deleteDeclared: DeclarationProgress
+  readonly tryCommands: { readonly findings: readonly TrialFinding[] }
   readonly pauseQueue: Done
   readonly resumeQueue: Done
   readonly queueStatus: QueueTrouble & {

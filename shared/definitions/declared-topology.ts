@@ -3,6 +3,8 @@
 import type { FieldTable } from '../message/value.ts'
 
 export interface DeclaredExchange {
+  /** Only of one that exists. */
+  readonly id?: number
   readonly vhost: string
   readonly name: string
   readonly type: string
@@ -14,6 +16,8 @@ export interface DeclaredExchange {
 
 /** Its type is the argument `x-queue-type`. */
 export interface DeclaredQueue {
+  /** Only of one that exists. */
+  readonly id?: number
   readonly vhost: string
   readonly name: string
   readonly durable: boolean

@@ -44,6 +44,8 @@ export const definitionKinds: readonly DefinitionKind[] = Object.keys(
 ) as DefinitionKind[]
 
 export interface DeclaredUser extends UserPasswords {
+  /** Only of one that exists: its incarnation. */
+  readonly id?: string
   readonly name: string
   /** Only in files that people write: exported ones have `passwordHash`. */
   readonly password?: string | undefined
@@ -54,7 +56,11 @@ export interface DeclaredUser extends UserPasswords {
 
 /** What is undefined is not said, and stays as it is where the vhost exists. */
 export interface DeclaredVhost {
+  /** Only of one that exists. */
+  readonly id?: number
   readonly name: string
+  /** The file only gives limits to it, so it has to exist. */
+  readonly isOnlyNamed?: true
   readonly description: string | undefined
   readonly tags: readonly string[] | undefined
   readonly defaultQueueType: QueueTypeName | undefined

@@ -1,11 +1,13 @@
 // Definitions as commands for the registry, and their way there. A broker that starts imports so, and the
-// HTTP API. An import can end after any step, and clients and links see each one, so their order matters.
+// HTTP API. The steps are tried first (trial.ts). But a full disk or an operator can still end an import after
+// any step, and clients and links see each one, so their order matters.
 
 import type { CommandAnswer, CommandName, CommandOf, OperatorCommand } from '../bus/commands.ts'
 import type { Refusal } from '../errors.ts'
+import { channelRefusal } from '../errors.ts'
 import type { Declaration } from './declared-topology.ts'
 import type { DeclaredUser, DeclaredVhost, Definitions } from './definitions.ts'
-import { labelOf } from './labels.ts'
+import { declarationLabel, labelOf } from './labels.ts'
 
 export interface ImportStep {
   readonly command: OperatorCommand
@@ -20,11 +22,10 @@ export type SendCommand = <K extends CommandName>(
   command: CommandOf<K>,
 ) => Promise<CommandAnswer<K>>
 
-export interface ImportResult {
-  /** What was refused, and why: everything before it is imported, and nothing is undone. */
-  readonly refused: { readonly label: string; readonly error: Refusal } | undefined
-  /** What was left out, one line each. */
-  readonly warnings: readonly string[]
+/** What was refused, and why: everything before it is imported, and nothing is undone. */
+export interface RefusedStep {
+  readonly label: string
+  readonly error: Refusal
 }
 
 /** Commands on their way at a time: enough that the disk is never waited for in vain. */
@@ -32,11 +33,15 @@ const windowSize = 16
 /** Declarations in one command. */
 const declarationsPerStep = 200
 
+const endIsGone = channelRefusal('notFound', 'NOT_FOUND', 'an end of it was deleted meanwhile')
+
 /** What exists is overwritten, but for exchanges and queues: these stay as they are. */
 export function* importSteps(definitions: Definitions): Generator<ImportStep> {
   const { vhosts, users, permissions, topicPermissions, globalParameters, parameters } = definitions
   for (const user of users) yield* userSteps(user)
   for (const vhost of vhosts) yield* vhostSteps(vhost)
+  // The file may raise a limit to make room for its queues.
+  for (const vhost of vhosts) yield* limitSteps(vhost, true)
   // A user without topic permissions may use every topic, so they come before access to the vhost.
   for (const permission of topicPermissions) {
     yield step(
@@ -64,7 +69,7 @@ export function* importSteps(definitions: Definitions): Generator<ImportStep> {
     yield step({ op: 'setParameter', ...parameter }, labelOf('parameters', parameter))
   }
   // Last, since the vhost may have got its limit when it had more queues already.
-  for (const vhost of vhosts) yield* limitSteps(vhost)
+  for (const vhost of vhosts) yield* limitSteps(vhost, false)
 }
 
 /** Many declarations as a few commands. */
@@ -83,10 +88,9 @@ export async function runSteps(
   steps: Iterable<ImportStep>,
   send: SendCommand,
   onProgress: (done: number) => void = () => {},
-): Promise<ImportResult> {
-  const warnings: string[] = []
-  const underWay: { readonly count: number; readonly end: Promise<ImportResult['refused']> }[] = []
-  let refused: ImportResult['refused']
+): Promise<RefusedStep | undefined> {
+  const underWay: { readonly count: number; readonly end: Promise<RefusedStep | undefined> }[] = []
+  let refused: RefusedStep | undefined
   let done = 0
   let stage: CommandName | undefined
   const takeFirst = async (): Promise<void> => {
@@ -102,10 +106,10 @@ export async function runSteps(
     stage = stageOf(each)
     while (underWay.length > mayBeUnderWay) await takeFirst()
     if (refused !== undefined) break
-    underWay.push({ count: each.count, end: runStep(each, send, warnings) })
+    underWay.push({ count: each.count, end: runStep(each, send) })
   }
   while (underWay.length > 0) await takeFirst()
-  return { refused, warnings }
+  return refused
 }
 
 /** Steps of one stage are under way together. The next stage relies on them, and waits for their success. */
@@ -117,14 +121,12 @@ function stageOf({ command: { op } }: ImportStep): CommandName {
 async function runStep(
   { command, labels }: ImportStep,
   send: SendCommand,
-  warnings: string[],
-): Promise<ImportResult['refused']> {
+): Promise<RefusedStep | undefined> {
   const answer: CommandAnswer<CommandName> = await send<CommandName>(command)
   if (answer.error !== undefined) return { label: labels[0] ?? '', error: answer.error }
   if (!('dangling' in answer)) return undefined
-  for (const index of answer.dangling) {
-    warnings.push(`${labels[index]} is left out: an end of it is not there`)
-  }
+  const [dangling] = answer.dangling
+  if (dangling !== undefined) return { label: labels[dangling] ?? '', error: endIsGone }
   if (answer.stopped === undefined) return undefined
   const { index, error } = answer.stopped
   return { label: labels[index] ?? '', error }
@@ -143,23 +145,17 @@ function* vhostSteps(vhost: DeclaredVhost): Generator<ImportStep> {
   const { name, description, tags, defaultQueueType, isProtected } = vhost
   const label = labelOf('vhosts', vhost)
   const settings = { name, description, tags, defaultQueueType, isProtected }
-  yield step({ op: 'addVhost', ...settings }, label, 0)
+  if (vhost.isOnlyNamed !== true) yield step({ op: 'addVhost', ...settings }, label, 0)
   yield step({ op: 'changeVhost', ...settings }, label)
 }
 
-function* limitSteps(vhost: DeclaredVhost): Generator<ImportStep> {
+function* limitSteps(vhost: DeclaredVhost, ifMoreQueues: boolean): Generator<ImportStep> {
   const { name, limits } = vhost
   if (limits === undefined) return
   const label = `limits of ${labelOf('vhosts', vhost)}`
-  yield step({ op: 'setVhostLimits', vhost: name, limits, replace: true }, label, 0)
+  yield step({ op: 'setVhostLimits', vhost: name, limits, replace: true, ifMoreQueues }, label, 0)
 }
 
 function step(command: OperatorCommand, label: string, count: number = 1): ImportStep {
   return { command, labels: [label], count }
-}
-
-function declarationLabel(declaration: Declaration): string {
-  if ('exchange' in declaration) return labelOf('exchanges', declaration.exchange)
-  if ('queue' in declaration) return labelOf('queues', declaration.queue)
-  return labelOf('bindings', declaration.binding)
 }

@@ -1,5 +1,5 @@
-// One item of a definitions file, read field by field. What is wrong is thrown as a DefinitionsError
-// that names the item and the field.
+// One item of a definitions file, read field by field. What is wrong is noted with the item and the field,
+// and reading goes on with a preset, so that all faults of a file are found at once.
 
 import { Buffer } from 'node:buffer'
 import type { JsonObject } from '../message/json-table.ts'
@@ -7,19 +7,25 @@ import { isJsonObject, JsonTableError, tableFromJson } from '../message/json-tab
 import type { FieldTable } from '../message/value.ts'
 import { nameBytesMax } from '../topology/name-lengths.ts'
 
-/** A definitions file cannot be used. The message says what is wrong, and where. */
-export class DefinitionsError extends Error {
-  override readonly name = 'DefinitionsError'
-}
-
 export class JsonItem {
   /** How messages call it: `queues[3] 'orders'`. */
   readonly label: string
+  /** False once a field has failed that no preset can stand in for. */
+  isUsable = true
   private readonly fields: JsonObject
+  private readonly faults: string[]
+  private readonly outer: JsonItem | undefined
 
-  constructor(label: string, fields: JsonObject) {
+  constructor(label: string, fields: JsonObject, faults: string[], outer?: JsonItem) {
     this.label = label
     this.fields = fields
+    this.faults = faults
+    this.outer = outer
+  }
+
+  /** An object inside of this one. */
+  inner(fields: JsonObject, label: string = this.label): JsonItem {
+    return new JsonItem(label, fields, this.faults, this)
   }
 
   /** The value of a field as it is in the file; null counts as missing. */
@@ -29,16 +35,18 @@ export class JsonItem {
 
   text(field: string, preset?: string): string {
     const value = this.get(field) ?? preset
-    if (value === undefined) return this.fail(`${field} is missing`)
-    return typeof value === 'string' ? value : this.wrong(field, 'a text', value)
+    if (typeof value === 'string') return value
+    if (value === undefined) this.fault(`${field} is missing`)
+    else this.wrong(field, 'a text', value)
+    if (preset === undefined) this.giveUp()
+    return preset ?? ''
   }
 
   /** A name or a routing key. */
   name(field: string, preset?: string, bytesMax: number = nameBytesMax): string {
     const text = this.text(field, preset)
-    return Buffer.byteLength(text) > bytesMax
-      ? this.fail(`${field} is longer than ${bytesMax} bytes`)
-      : text
+    if (Buffer.byteLength(text) > bytesMax) this.fail(`${field} is longer than ${bytesMax} bytes`)
+    return text
   }
 
   /** Arguments of a queue, exchange or binding. */
@@ -46,26 +54,28 @@ export class JsonItem {
     try {
       return tableFromJson(this.get(field), field, 'void')
     } catch (error) {
-      if (error instanceof JsonTableError) return this.fail(error.message)
-      throw error
+      if (!(error instanceof JsonTableError)) throw error
+      this.fault(error.message)
+      return []
     }
   }
 
   flag(field: string, preset: boolean): boolean {
     const value = this.get(field) ?? preset
-    return typeof value === 'boolean' ? value : this.wrong(field, 'true or false', value)
+    if (typeof value === 'boolean') return value
+    return this.wrong(field, 'true or false', value) ?? preset
   }
 
   number(field: string, preset: number): number {
     const value = this.get(field) ?? preset
-    return Number.isFinite(value) ? Number(value) : this.wrong(field, 'a number', value)
+    return Number.isFinite(value) ? Number(value) : (this.wrong(field, 'a number', value) ?? preset)
   }
 
   /** A JSON object. Erlang writes an empty one as `[]`, and so do old versions of RabbitMQ. */
   object(field: string): JsonObject {
     const value = this.get(field) ?? {}
     if (Array.isArray(value) && value.length === 0) return {}
-    return isJsonObject(value) ? value : this.wrong(field, 'an object', value)
+    return isJsonObject(value) ? value : (this.wrong(field, 'an object', value) ?? {})
   }
 
   /** Words in a list, or in one text where commas part them. */
@@ -79,19 +89,31 @@ export class JsonItem {
 
   /** Whole numbers by name, also negative ones. */
   numbers(field: string): Readonly<Record<string, number>> {
-    const values = Object.entries(this.object(field)).map(([name, value]) => {
-      const isNumber = typeof value === 'number'
-      return [name, isNumber ? value : this.wrong(`${field}.${name}`, 'a number', value)]
+    const values = Object.entries(this.object(field)).filter(([name, value]) => {
+      return typeof value === 'number' || this.wrong(`${field}.${name}`, 'a number', value)
     })
-    return Object.fromEntries(values)
+    return Object.fromEntries(values) as Record<string, number>
   }
 
-  wrong(field: string, expected: string, value: unknown): never {
-    return this.fail(`${field} should be ${expected}, but is ${shortened(JSON.stringify(value))}`)
+  wrong(field: string, expected: string, value: unknown): undefined {
+    // YAML reads a password of digits as a number.
+    const found = /^password(_hash)?$/.test(field) ? 'not' : shortened(JSON.stringify(value))
+    this.fault(`${field} should be ${expected}, but is ${found}`)
   }
 
-  fail(problem: string): never {
-    throw new DefinitionsError(`${this.label}: ${problem}`)
+  fault(problem: string): void {
+    this.faults.push(`${this.label}: ${problem}`)
+  }
+
+  /** A fault after which the item cannot be checked any further. */
+  fail(problem: string): void {
+    this.fault(problem)
+    this.giveUp()
+  }
+
+  private giveUp(): void {
+    this.isUsable = false
+    this.outer?.giveUp()
   }
 }
 

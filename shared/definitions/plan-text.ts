@@ -18,9 +18,11 @@ export function countActions({ changes }: Plan): Readonly<Record<PlannedAction, 
 }
 
 export function planText(plan: Plan): string {
-  const lines = plan.changes.flatMap(({ action, what, differences }) => {
+  const lines = plan.changes.flatMap(({ action, what, differences, queues }) => {
     const note = action === 'conflict' ? ' stays as it is, the file differs:' : ''
-    return [`${signs[action]} ${what}${note}`, ...differences.map(differenceText)]
+    const contents =
+      queues === undefined ? '' : ` with all that is in it (durable queues: ${queues})`
+    return [`${signs[action]} ${what}${note}${contents}`, ...differences.map(differenceText)]
   })
   const counts = countActions(plan)
   const sum = `Plan: ${counts.add} to add, ${counts.change} to change, ${counts.delete} to delete.`

@@ -9,8 +9,15 @@ import { definitionKinds, noDefinitions } from './definitions.ts'
 import type { Difference } from './differences.ts'
 import { differencesOf, identityOf } from './differences.ts'
 import type { ImportStep } from './import.ts'
-import { labelOf } from './labels.ts'
-import { deletionSteps, superfluousIn, withoutUnlistedParts } from './prune.ts'
+import { importSteps } from './import.ts'
+import { labelOf, vhostLabel } from './labels.ts'
+import {
+  deletionSteps,
+  isLasting,
+  orphansIn,
+  superfluousIn,
+  withoutUnlistedParts,
+} from './prune.ts'
 import type { ReadDefinitions } from './reader.ts'
 
 /** `conflict`: an exchange or queue stays as it is, since it would have to be deleted to change. */
@@ -21,6 +28,8 @@ export interface PlannedChange {
   /** As `queue 'orders' in vhost '/'`. */
   readonly what: string
   readonly differences: readonly Difference[]
+  /** Of a vhost that is deleted: how many durable queues go with it. */
+  readonly queues?: number
 }
 
 export interface Plan {
@@ -29,8 +38,11 @@ export interface Plan {
   readonly unchanged: number
   /** The part of the file that has to be imported. */
   readonly missing: Definitions
-  /** Deletes what the file does not have. */
+  /** What the file does not have, and the steps that delete it. */
+  readonly superfluous: Definitions
   readonly deletions: readonly ImportStep[]
+  /** Where the file needs what would be deleted. */
+  readonly faults: readonly string[]
 }
 
 export interface PlanOptions {
@@ -50,16 +62,24 @@ export function* planImport(
   const wanted = prune ? withoutUnlistedParts(file, keepUser) : file.definitions
   for (const kind of definitionKinds) compared.push(yield* compare(kind, now, wanted))
   const superfluous = prune ? yield* superfluousIn(now, file, keepUser) : noDefinitions
+  const queueCounts = yield* countQueues(superfluous.vhosts.length === 0 ? noDefinitions : now)
   const lists = compared.map(({ changes }) => changes)
-  for (const kind of definitionKinds) lists.push(yield* deletionsOf(kind, superfluous))
+  for (const kind of definitionKinds) lists.push(yield* deletionsOf(kind, superfluous, queueCounts))
   return {
     changes: lists.flat(),
     unchanged: compared.reduce((sum, { unchanged }) => sum + unchanged, 0),
     missing: Object.fromEntries(
       compared.map(({ kind, missing }) => [kind, missing]),
     ) as unknown as Definitions,
+    superfluous,
     deletions: yield* mapGradually(deletionSteps(superfluous), (step) => step),
+    faults: yield* orphansIn(wanted, superfluous),
   }
+}
+
+export function* stepsOfPlan({ missing, deletions }: Plan): Generator<ImportStep> {
+  yield* importSteps(missing)
+  yield* deletions
 }
 
 interface Comparison<K extends DefinitionKind> {
@@ -112,12 +132,26 @@ function hidden({ field, now, wanted }: Difference): Difference {
   return { field, now: maskSecrets(now, field), wanted: maskSecrets(wanted, field) }
 }
 
+/** By the label of the vhost. */
+function* countQueues({ queues }: Definitions): Gradual<ReadonlyMap<string, number>> {
+  const counts = new Map<string, number>()
+  for (const queue of queues) {
+    const label = vhostLabel(queue.vhost)
+    if (isLasting(queue)) counts.set(label, (counts.get(label) ?? 0) + 1)
+    yield
+  }
+  return counts
+}
+
 function deletionsOf<K extends DefinitionKind>(
   kind: K,
   superfluous: Definitions,
+  queueCounts: ReadonlyMap<string, number>,
 ): Gradual<readonly PlannedChange[]> {
   const records: readonly DefinitionOf<K>[] = superfluous[kind]
   return mapGradually(records, (record) => {
-    return { action: 'delete', what: labelOf(kind, record), differences: [] }
+    const what = labelOf(kind, record)
+    const contents = kind === 'vhosts' && { queues: queueCounts.get(what) ?? 0 }
+    return { action: 'delete', what, differences: [], ...contents }
   })
 }

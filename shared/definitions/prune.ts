@@ -1,17 +1,18 @@
 // What is declared and not in a definitions file, and the commands that delete it. Only kinds are looked at
 // that the file has a list for: a file with queues alone deletes no users. What clients have declared
-// for themselves stays: exchanges and queues that are transient, or that delete themselves. So does what
-// goes with something else: a vhost takes with it all that is in it, and a queue its bindings.
+// for themselves stays: exchanges and queues that are transient, that delete themselves, or that the broker
+// has named. So does what goes with something else: a vhost takes with it all that is in it, and a queue its bindings.
 
 import type { OperatorCommand } from '../bus/commands.ts'
 import type { Gradual } from '../gradual.ts'
 import { filterGradually, mapGradually } from '../gradual.ts'
 import type { Declaration } from './declared-topology.ts'
 import type { DefinitionKind, DefinitionOf, Definitions } from './definitions.ts'
+import { definitionKinds } from './definitions.ts'
 import { identityOf } from './differences.ts'
 import type { ImportStep } from './import.ts'
 import { declarationSteps } from './import.ts'
-import { labelOf } from './labels.ts'
+import { labelOf, referencesOf } from './labels.ts'
 import type { ReadDefinitions } from './reader.ts'
 
 /** What `now` has and the file has not. `keepUser` stays in any case. */
@@ -29,8 +30,7 @@ export function* superfluousIn(
   const inVhost = ({ vhost }: { readonly vhost: string }): boolean => !goneVhosts.has(vhost)
   const ofUser = (record: { readonly vhost: string; readonly user: string }): boolean =>
     inVhost(record) && !goneUsers.has(record.user) && record.user !== keepUser
-  const lasting = (record: LastingRecord): boolean =>
-    inVhost(record) && record.durable && !record.autoDelete
+  const lasting = (record: LastingRecord): boolean => inVhost(record) && isLasting(record)
   const policies = [
     ...(yield* missing('policies', 'policies', now, file)).filter(({ operator }) => !operator),
     ...(yield* missing('policies', 'parameters', now, file)).filter(({ operator }) => operator),
@@ -125,11 +125,38 @@ export function* deletionSteps(superfluous: Definitions): Generator<ImportStep> 
 
 interface LastingRecord {
   readonly vhost: string
+  readonly name: string
   readonly durable: boolean
   readonly autoDelete: boolean
 }
 
-/** The durable queues and exchanges that are not deleted. */
+/** Whether a queue or an exchange is of the kind that files keep. */
+export function isLasting({ name, durable, autoDelete }: LastingRecord): boolean {
+  return durable && !autoDelete && !name.startsWith('amq.')
+}
+
+/** A fault for each entry of the file that needs something which would be deleted. */
+export function* orphansIn(wanted: Definitions, superfluous: Definitions): Gradual<string[]> {
+  const gone = new Set<string>()
+  for (const kind of ['users', 'vhosts', 'exchanges', 'queues'] as const) {
+    for (const record of superfluous[kind]) {
+      gone.add(labelOf(kind, record))
+      yield
+    }
+  }
+  const faults: string[] = []
+  for (const kind of gone.size === 0 ? [] : definitionKinds) {
+    for (const record of wanted[kind]) {
+      const needed = referencesOf(record).find((label) => gone.has(label))
+      if (needed !== undefined)
+        faults.push(`${labelOf(kind, record)}: ${needed} is not in the file, and would be deleted`)
+      yield
+    }
+  }
+  return faults
+}
+
+/** The durable queues and exchanges that are not deleted, and that a file can have. */
 function* endsThatStay(
   now: Definitions,
   deleted: Pick<Definitions, 'exchanges' | 'queues'>,
@@ -140,7 +167,7 @@ function* endsThatStay(
     ['queue', now.queues, deleted.queues],
   ] as const) {
     for (const { vhost, name, durable } of there) {
-      if (durable) ends.add(endKey(vhost, kind, name))
+      if (durable && !name.startsWith('amq.')) ends.add(endKey(vhost, kind, name))
       yield
     }
     for (const { vhost, name } of gone) {

@@ -1,5 +1,6 @@
 // Definitions files as RabbitMQ 3.8 to 4.x write them, and as people write them by hand. What older
-// versions had and nobody needs any more is left out with a warning.
+// versions had and nobody needs any more is left out with a warning. Only the form of a file is checked here:
+// what it may declare is up to the registry (trial.ts).
 
 import type { ApplyTo, Limits } from '../bus/commands.ts'
 import { hasLoneSurrogate } from '../bytes/utf8.ts'
@@ -22,24 +23,32 @@ import type {
   DeclaredVhost,
   Definitions,
 } from './definitions.ts'
-import { DefinitionsError, JsonItem } from './json-item.ts'
+import type { Findings } from './faults.ts'
+import { DefinitionsError } from './faults.ts'
+import { JsonItem } from './json-item.ts'
+import { itemLabel } from './labels.ts'
 import { fromLavinmq } from './lavinmq.ts'
 import { parseExpiry } from './password-json.ts'
+import { checkKeys, isExport } from './unknown-keys.ts'
 
-export interface ReadDefinitions {
+export interface ReadDefinitions extends Findings {
+  /** If there are faults, this is only good for finding more of them. */
   readonly definitions: Definitions
   /** The lists that the file has, by their names in it, also those that are empty. */
   readonly lists: ReadonlySet<string>
-  /** What was left out, one line each. */
-  readonly warnings: readonly string[]
+  /** Whether a broker has written it. */
+  readonly isExport: boolean
 }
 
 /**
  * Reads a file that was parsed as JSON or YAML. With `vhost`, everything is for that vhost, whatever the
- * file says, and what belongs to no vhost is left out. Throws DefinitionsError.
+ * file says, and what belongs to no vhost is left out. Throws a DefinitionsError if nothing can be read.
  */
 export function readDefinitions(file: unknown, vhost?: string): ReadDefinitions {
-  if (!isJsonObject(file)) throw new DefinitionsError('a definitions file has to be a JSON object')
+  if (!isJsonObject(file))
+    throw new DefinitionsError(
+      "a definitions file has to be an object with lists, such as 'queues'",
+    )
   checkValues(file, 0)
   return new DefinitionsReader(file, vhost).read()
 }
@@ -74,56 +83,74 @@ const applyToNames: readonly ApplyTo[] = [
   'exchanges',
 ]
 
+const listsOfNode = ['users', 'vhosts', 'permissions', 'topic_permissions', 'global_parameters']
+
 class DefinitionsReader {
   private readonly file: JsonObject
   private readonly vhost: string | undefined
+  private readonly faults: string[]
   private readonly warnings: string[]
   private readonly isOfLavinmq: boolean
 
   constructor(file: JsonObject, vhost: string | undefined) {
     this.file = file
     this.vhost = vhost
-    this.warnings = []
+    const { faults, warnings } = checkKeys(file)
+    this.faults = [...faults]
+    this.warnings = [...warnings]
     this.isOfLavinmq = 'lavinmq_version' in file
   }
 
   read(): ReadDefinitions {
-    const ofNode = this.vhost === undefined
     const parameters = this.items('parameters')
     const definitions: Definitions = {
-      users: ofNode ? this.items('users').map((item) => this.user(item)) : [],
-      vhosts: this.vhosts(ofNode ? this.items('vhosts') : [], parameters),
-      permissions: ofNode ? this.items('permissions').map((item) => this.permission(item)) : [],
-      topicPermissions: ofNode
-        ? this.items('topic_permissions').map((item) => this.topicPermission(item))
-        : [],
-      globalParameters: ofNode
-        ? this.items('global_parameters').flatMap((item) => this.globalParameter(item))
-        : [],
-      parameters: parameters.flatMap((item) => this.parameter(item)),
+      users: usable(this.items('users'), (item) => [this.user(item)]),
+      vhosts: this.vhosts(this.items('vhosts'), parameters),
+      permissions: usable(this.items('permissions'), (item) => [this.permission(item)]),
+      topicPermissions: usable(this.items('topic_permissions'), (item) => [
+        this.topicPermission(item),
+      ]),
+      globalParameters: usable(this.items('global_parameters'), (item) =>
+        this.globalParameter(item),
+      ),
+      parameters: usable(parameters, (item) => this.parameter(item)),
       policies: [
-        ...this.items('policies').flatMap((item) => this.policy(item, item, false)),
-        ...parameters.flatMap((item) => this.operatorPolicy(item)),
+        ...usable(this.items('policies'), (item) => this.policy(item, item, false)),
+        ...usable(parameters, (item) => this.operatorPolicy(item)),
       ],
-      exchanges: this.items('exchanges').flatMap((item) => this.exchange(item)),
-      queues: this.items('queues').flatMap((item) => this.queue(item)),
-      bindings: this.items('bindings').flatMap((item) => this.binding(item)),
+      exchanges: usable(this.items('exchanges'), (item) => this.exchange(item)),
+      queues: usable(this.items('queues'), (item) => this.queue(item)),
+      bindings: usable(this.items('bindings'), (item) => this.binding(item)),
     }
     return {
       definitions: this.isOfLavinmq ? fromLavinmq(definitions, this.warnings) : definitions,
-      lists: new Set(Object.keys(this.file)),
+      lists: new Set(Object.keys(this.file).filter((list) => this.isInScope(list))),
+      isExport: isExport(this.file),
+      faults: this.faults,
       warnings: this.warnings,
     }
   }
 
+  private isInScope(list: string): boolean {
+    return this.vhost === undefined || !listsOfNode.includes(list)
+  }
+
   private items(list: string): readonly JsonItem[] {
     const items = this.file[list] ?? []
-    if (!Array.isArray(items)) throw new DefinitionsError(`${list} should be a list`)
-    return items.map((fields: unknown, index) => {
-      const at = `${list}[${index}]`
-      if (!isJsonObject(fields)) throw new DefinitionsError(`${at} should be an object`)
-      const name = fields['name'] ?? fields['user'] ?? fields['source']
-      return new JsonItem(typeof name === 'string' ? `${at} '${name}'` : at, fields)
+    if (!Array.isArray(items)) {
+      this.faults.push(`${list} should be a list`)
+      return []
+    }
+    if (!this.isInScope(list)) {
+      if (items.length > 0)
+        this.warnings.push(`'${list}' is left out: the import is into one virtual host`)
+      return []
+    }
+    return items.flatMap((fields: unknown, index) => {
+      if (isJsonObject(fields))
+        return new JsonItem(itemLabel(list, index, fields), fields, this.faults)
+      this.faults.push(`${list}[${index}] should be an object`)
+      return []
     })
   }
 
@@ -135,17 +162,17 @@ class DefinitionsReader {
   private vhostOf(item: JsonItem): string {
     if (this.vhost !== undefined) return this.vhost
     if (item.get('vhost') !== undefined) return item.name('vhost')
-    return item.fail(
+    item.fail(
       'vhost is missing. Files of a single virtual host can only be imported into a virtual host',
     )
+    return ''
   }
 
   private user(item: JsonItem): DeclaredUser {
     const hash = item.get('password_hash')
     const password = item.get('password')
-    if (hash !== undefined && password !== undefined) {
-      return item.fail('it has both a password and a password_hash')
-    }
+    if (hash !== undefined && password !== undefined)
+      item.fault('it has both a password and a password_hash')
     const tags = item.words('tags') ?? (isTrue(item.get('administrator')) ? ['administrator'] : [])
     return {
       name: this.nameOf(item),
@@ -174,27 +201,28 @@ class DefinitionsReader {
     const limits = new Map<string, Limits>()
     for (const parameter of parameters) {
       if (parameter.get('component') !== 'vhost-limits') continue
-      limits.set(this.vhostOf(parameter), parameter.numbers('value'))
+      const [vhost, value] = [this.vhostOf(parameter), parameter.numbers('value')]
+      if (parameter.isUsable) limits.set(vhost, value)
     }
-    const found = items.map((item) => {
+    const found = usable(items, (item) => {
       const name = this.nameOf(item)
-      const declared = this.vhostRecord(item, limits.get(name))
+      const declared = this.vhostRecord(item, name, limits.get(name))
       limits.delete(name)
-      return declared
+      return [declared]
     })
     const rest = [...limits].map(([name, its]) => ({ ...unsaidVhost, name, limits: its }))
     return [...found, ...rest]
   }
 
-  private vhostRecord(item: JsonItem, limits: Limits | undefined): DeclaredVhost {
+  private vhostRecord(item: JsonItem, name: string, limits: Limits | undefined): DeclaredVhost {
     const ownLimits = item.get('limits') === undefined ? undefined : item.numbers('limits')
-    const metadata = new JsonItem(item.label, item.object('metadata'))
+    const metadata = item.inner(item.object('metadata'))
     const description = item.get('description') ?? metadata.get('description')
     const type = item.get('default_queue_type') ?? metadata.get('default_queue_type')
     const protection =
       item.get('protected_from_deletion') ?? metadata.get('protected_from_deletion')
     return {
-      name: item.name('name'),
+      name,
       description: description === undefined ? undefined : asText(description),
       tags: item.words('tags') ?? metadata.words('tags'),
       defaultQueueType: queueType(item, 'default_queue_type', type),
@@ -227,20 +255,25 @@ class DefinitionsReader {
     const name = this.nameOf(item)
     // As `internal_cluster_id`: these are facts about the cluster that has written the file.
     if (name.startsWith('internal')) return []
-    return [{ name, value: item.get('value') }]
+    return [{ name, value: parameterValue(item) }]
   }
 
   private parameter(item: JsonItem): readonly DeclaredParameter[] {
     const component = item.text('component')
     if (component === 'operator_policy' || component === 'vhost-limits') return []
     return [
-      { vhost: this.vhostOf(item), component, name: this.nameOf(item), value: item.get('value') },
+      {
+        vhost: this.vhostOf(item),
+        component,
+        name: this.nameOf(item),
+        value: parameterValue(item),
+      },
     ]
   }
 
   private operatorPolicy(item: JsonItem): readonly DeclaredPolicy[] {
     if (item.get('component') !== 'operator_policy') return []
-    return this.policy(item, new JsonItem(item.label, item.object('value')), true)
+    return this.policy(item, item.inner(item.object('value')), true)
   }
 
   private policy(item: JsonItem, settings: JsonItem, operator: boolean): readonly DeclaredPolicy[] {
@@ -253,14 +286,14 @@ class DefinitionsReader {
     }
     const asked = settings.text('apply-to', 'all')
     const applyTo = applyToNames.find((name) => name === asked)
-    if (applyTo === undefined) return item.wrong('apply-to', applyToNames.join(', '), asked)
+    if (applyTo === undefined) item.wrong('apply-to', applyToNames.join(', '), asked)
     return [
       {
         vhost: this.vhostOf(item),
         name: this.nameOf(item),
         operator,
         pattern: settings.text('pattern'),
-        applyTo,
+        applyTo: applyTo ?? 'all',
         priority: settings.number('priority', 0),
         definition: Object.fromEntries(kept),
       },
@@ -270,7 +303,7 @@ class DefinitionsReader {
   private exchange(item: JsonItem): readonly DeclaredExchange[] {
     const name = item.name('name', undefined, 255)
     // LavinMQ lists the exchanges that every vhost has, and warnings about them would hide the others.
-    if (name === '' || (this.isOfLavinmq && name.startsWith('amq.'))) return []
+    if (item.get('name') === '' || (this.isOfLavinmq && name.startsWith('amq.'))) return []
     if (name.startsWith('amq.')) return this.leaveOut(item, 'such names are for the broker alone')
     return [
       {
@@ -302,17 +335,20 @@ class DefinitionsReader {
   private binding(item: JsonItem): readonly DeclaredBinding[] {
     const source = item.name('source')
     // Every queue is bound to the default exchange by its name.
-    if (source === '') return []
-    const destinationKind = item.text('destination_type', 'queue')
-    if (destinationKind !== 'queue' && destinationKind !== 'exchange') {
-      return item.wrong('destination_type', 'queue or exchange', destinationKind)
-    }
+    if (item.get('source') === '') return []
+    const kind = item.text('destination_type', 'queue')
+    if (kind !== 'queue' && kind !== 'exchange')
+      item.fail(`destination_type should be queue or exchange, but is ${JSON.stringify(kind)}`)
+    const destinationKind = kind === 'exchange' ? kind : 'queue'
+    const destination = item.name('destination')
+    if (!canExist('exchange', source) || !canExist(destinationKind, destination))
+      return this.leaveOut(item, 'an end of it exists only on the broker that it comes from')
     return [
       {
         vhost: this.vhostOf(item),
         source,
         destinationKind,
-        destination: item.name('destination'),
+        destination,
         routingKey: item.name('routing_key', '', bindingKeyBytesMax),
         arguments: item.table('arguments'),
       },
@@ -320,12 +356,36 @@ class DefinitionsReader {
   }
 
   private nameOf(item: JsonItem): string {
-    const name = item.name('name')
-    return name === '' ? item.fail('name is empty') : name
+    if (item.get('name') === '') item.fail('name is empty')
+    return item.name('name')
   }
 }
 
-const unsaidVhost = { description: undefined, tags: undefined, defaultQueueType: undefined }
+const unsaidVhost = {
+  isOnlyNamed: true,
+  description: undefined,
+  tags: undefined,
+  defaultQueueType: undefined,
+} as const
+
+/** What `read` makes of the items, without those that turn out to be unusable. */
+function usable<T>(items: readonly JsonItem[], read: (item: JsonItem) => readonly T[]): T[] {
+  return items.flatMap((item) => {
+    const records = read(item)
+    return item.isUsable ? records : []
+  })
+}
+
+/** Exports have the bindings of queues that the broker has named, and of the exchanges of RabbitMQ's plugins. */
+function canExist(kind: 'queue' | 'exchange', name: string): boolean {
+  if (kind === 'queue') return !name.startsWith('amq.')
+  return !name.startsWith('amq.rabbitmq.') || name === 'amq.rabbitmq.trace'
+}
+
+function parameterValue(item: JsonItem): unknown {
+  if (item.get('value') === undefined) item.fail('value is missing')
+  return item.get('value')
+}
 
 /** The type of a queue is an argument; some versions have it as a field, too. */
 function queueArguments(item: JsonItem): FieldTable {
@@ -356,10 +416,12 @@ function expiryOf(item: JsonItem): number | undefined {
 function additionalPasswordsOf(user: JsonItem): NamedPassword[] | undefined {
   const list = user.get('additional_passwords')
   if (list === undefined) return undefined
-  if (!Array.isArray(list) || !list.every(isJsonObject))
-    return user.fail('additional_passwords should be a list of objects')
+  if (!Array.isArray(list) || !list.every(isJsonObject)) {
+    user.fault('additional_passwords should be a list of objects')
+    return undefined
+  }
   return list.map((fields, i) => {
-    const item = new JsonItem(`${user.label}: additional_passwords[${i}]`, fields)
+    const item = user.inner(fields, `${user.label}: additional_passwords[${i}]`)
     return {
       name: item.text('name'),
       passwordHash: item.text('password_hash'),

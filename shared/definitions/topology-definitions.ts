@@ -84,13 +84,13 @@ function* declaredIn(
 }
 
 function userDefinition(user: UserRecord): DeclaredUser {
-  const { name, tags, limits } = user
-  return { name, ...passwordFieldsOf(user), tags, limits }
+  const { incarnation: id, name, tags, limits } = user
+  return { id, name, ...passwordFieldsOf(user), tags, limits }
 }
 
 function vhostDefinition(vhost: VhostRecord, defaultType: QueueTypeName): DeclaredVhost {
   const { name, description, tags, defaultQueueType = defaultType, isProtected, limits } = vhost
-  return { name, description, tags, defaultQueueType, isProtected, limits }
+  return { id: vhost.id, name, description, tags, defaultQueueType, isProtected, limits }
 }
 
 function parametersOf(vhost: VhostRecord): DeclaredParameter[] {
@@ -105,13 +105,13 @@ function policiesOf(vhost: VhostRecord, operator: boolean): DeclaredPolicy[] {
 }
 
 function exchangeDefinition(exchange: ExchangeRecord): DeclaredExchange {
-  const { vhost, name, type, durable, autoDelete, internal, arguments: table } = exchange
-  return { vhost: vhost.name, name, type, durable, autoDelete, internal, arguments: table }
+  const { id, vhost, name, type, durable, autoDelete, internal, arguments: table } = exchange
+  return { id, vhost: vhost.name, name, type, durable, autoDelete, internal, arguments: table }
 }
 
 function queueDefinition(queue: QueueRecord): DeclaredQueue {
-  const { vhost, name, durable, autoDelete, arguments: table } = queue
-  return { vhost: vhost.name, name, durable, autoDelete, arguments: table }
+  const { id, vhost, name, durable, autoDelete, arguments: table } = queue
+  return { id, vhost: vhost.name, name, durable, autoDelete, arguments: table }
 }
 
 /** Bindings to exclusive queues end with these. */

@@ -43,6 +43,16 @@ export function isHashingAlgorithm(name: string): boolean {
   return name === scryptAlgorithm || algorithms.has(name)
 }
 
+/** Padding may be missing, and white space may part it, as where `base64` has wrapped a long hash. */
+export function isBase64(text: string): boolean {
+  try {
+    Uint8Array.fromBase64(text)
+    return true
+  } catch {
+    return false
+  }
+}
+
 export function isSlowHash({ hashingAlgorithm }: StoredPassword): boolean {
   return hashingAlgorithm === scryptAlgorithm
 }

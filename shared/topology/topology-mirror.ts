@@ -13,8 +13,9 @@ export class TopologyMirror {
   /** Whether all parts have come. */
   isWhole: boolean
 
-  constructor() {
-    this.topology = new Topology(noBindingTables, { isCopy: true })
+  /** `topology` has to be empty. */
+  constructor(topology: Topology = new Topology(noBindingTables, { isCopy: true })) {
+    this.topology = topology
     this.isWhole = false
   }
 

@@ -255,7 +255,9 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
     await admin.post('/definitions/full?background=true', {
       queues: [{ name: 'q', durable: true }],
     })
-    await audited({ action: 'import', outcome: 'failed', details: { done: 0, left: 1 } })
+    await audited({ action: 'POST /api/definitions/:vhost', outcome: 'failed' })
+    await admin.post('/definitions/full', { exchanges: [{ name: 'x', type: 'topic' }] })
+    await audited({ action: 'import', outcome: 'ok', details: { done: 1, left: 0 } })
     await admin.delete('/vhosts/full')
     const headers = { authorization: 'Bearer forged' }
     await fetch(`http://${broker.host}:${broker.portOf('http')}/api/nodes`, { headers })

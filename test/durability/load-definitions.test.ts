@@ -116,10 +116,10 @@ test('definitions that are unchanged can be skipped', async () => {
   await during(settings, (clients) => expectQueues(clients, 'ab'))
 })
 
-test('what exists stays as it is, and a binding that leads nowhere is left out', async () => {
+test('what exists stays as it is, and the binding of a server-named queue is left out', async () => {
   const quorum = { vhost: '/', name: 'a', arguments: { 'x-queue-type': 'quorum' } }
   const binding = { vhost: '/', source: 'amq.direct', destination_type: 'queue', routing_key: 'k' }
-  const bindings = ['a', 'gone'].map((destination) => ({ ...binding, destination }))
+  const bindings = ['a', 'amq.gen-gone'].map((destination) => ({ ...binding, destination }))
   const path = write('definitions.json', { queues: [quorum], bindings })
   await during([], async (clients) => {
     await (await clients.channel()).assertQueue('a', { durable: true })
@@ -131,7 +131,7 @@ test('what exists stays as it is, and a binding that leads nowhere is left out',
     await channel.checkExchange('amq.direct')
     expect(await channel.checkQueue('a')).toMatchObject({ messageCount: 1 })
   })
-  expect(output).toMatch(/binding from exchange 'amq.direct' to queue 'gone' .* is left out/)
+  expect(output).toMatch(/bindings\[1\] 'amq.direct' is left out/)
 })
 
 test('a broker does not start with definitions that it cannot import', async () => {
@@ -147,6 +147,20 @@ test('a broker does not start with definitions that it cannot import', async () 
     exchanges: [{ vhost: '/', name: 'x', type: 'odd' }],
   })
   expect(await refused(refusedItem)).toMatch(/exchange 'x' in vhost '\/': .*unknown exchange type/)
+})
+
+test('a fault in one file keeps all files from being imported, and each fault is named', async () => {
+  const binding = { vhost: '/', source: 'amq.direct', destination: 'gone' }
+  write('1.json', queues('a'))
+  write('2.json', { ...queues('b'), bindings: [binding, { ...binding, destination: 'a' }] })
+  write('3.json', { polices: [] })
+  await during([], async () => {})
+  const error = await data.start({ settings: [`load_definitions=${folder}`] }).catch(String)
+  expect(String(error).match(/definitions in .*/g)).toEqual([
+    expect.stringMatching(/2\.json: binding .*: no queue 'gone'/),
+    expect.stringMatching(/3\.json: there is no list 'polices'/),
+  ])
+  await during([], (clients) => expectQueues(clients, ''))
 })
 
 test('definitions come from a web server whose certificate is checked', async () => {

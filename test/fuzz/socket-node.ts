@@ -44,7 +44,7 @@ export class SocketNode {
 
   async declare(json: object): Promise<void> {
     const steps = importSteps(readDefinitions(json).definitions)
-    const { refused } = await runSteps(steps, (command) => this.node.command(command))
+    const refused = await runSteps(steps, (command) => this.node.command(command))
     if (refused !== undefined) throw new Error(`${refused.label}: ${refused.error.text}`)
   }
 

@@ -10,7 +10,12 @@ test.each([
   ['password: s3cret: x', 'YAML at line 1, column 11'],
   ['password: *s3cret', 'YAML'],
   [`{"password":'s3cret'}`, 'JSON'],
-  ['{"password":"s3cret",}', 'JSON at position 21'],
+  ['{"password":"s3cret",}', 'JSON at line 1, column 21'],
+  ['{"password": s3cret}', 'JSON at line 1, column 14'],
+  ['password: |s3cret', 'YAML at line 1'],
+  ['password: !s3cret!', 'YAML at line 1'],
+  ['password: "\\Us3cret00"', 'YAML at line 1'],
+  ['password: "a" s3cret', 'YAML at line 1'],
 ])('the error for the definitions %s does not quote them', async (text, expected) => {
   const error = await parseFileText(text).catch(String)
   expect(error).toContain(expected)

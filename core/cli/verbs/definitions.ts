@@ -1,8 +1,11 @@
 // Exports and imports definitions, in the file format of RabbitMQ.
 
 import { readFileSync, writeFileSync } from 'node:fs'
+import { decodeFile } from '../../../shared/definitions/file-text.ts'
+import type { Item } from '../client/api.ts'
 import { isItem, path } from '../client/api.ts'
 import { CliError, exitCodes, usageError } from '../errors.ts'
+import type { Report } from '../output/result.ts'
 import { pause } from '../pause.ts'
 import type { Call, Options, Verb } from '../verb.ts'
 
@@ -38,7 +41,8 @@ export const definitionVerbs: readonly Verb[] = [
   },
   {
     name: 'import_definitions',
-    about: 'declare all that is in a file; what is there and not in it stays',
+    about:
+      'declare all that is in a file, or nothing if it has a fault; what is there and not in it stays',
     arguments: [{ name: 'file', optional: true, about: 'without it, the standard input' }],
     options: { ...format, 'skip-if-unchanged': { about: '', ignored: true } },
     timeoutSeconds: importSeconds,
@@ -47,45 +51,79 @@ export const definitionVerbs: readonly Verb[] = [
       `Importing definitions in JSON from ${file === undefined ? 'standard input' : `a file at "${file}"`} ...`,
     run: async (call, file) => {
       checkFormat(call)
-      await importFile(call, await readInput(file))
-      return undefined
+      const warnings = await importFile(call, await readInput(file))
+      return warnings.length === 0 ? undefined : { text: warnings.join('\n'), value: { warnings } }
     },
   },
   {
     name: 'apply',
     about: 'show how the broker differs from a definitions file, and change it to match',
-    arguments: [{ name: 'file', about: 'a JSON file, or - for the standard input' }],
+    arguments: [{ name: 'file', about: 'a JSON or YAML file, or - for the standard input' }],
     options: {
       plan: { about: 'only show the changes' },
       prune: {
         about:
-          'also delete everything that is not in the file, including additional passwords of its users and limits of its vhosts',
+          'also delete everything that is not in the file, including additional passwords of its users and limits of its vhosts; at a terminal, this asks first',
+      },
+      yes: { about: 'do not ask before deleting' },
+      'plan-id': {
+        value: 'ID',
+        about: 'change nothing unless the plan is still the one with this id',
       },
     },
     timeoutSeconds: importSeconds,
     examples: ['apply shop.json --plan', 'apply shop.json'],
-    run: async (call, file) => {
-      const { api, has } = call
-      const text = await readInput(file)
-      const query = has('prune') ? '?prune=true' : ''
-      const plan = await api.post(`/definitions/plan${query}`, text)
-      if (!isItem(plan)) throw new CliError('this broker cannot plan changes', exitCodes.software)
-      if (!has('plan')) await importFile(call, text, has('prune') ? 'prune=true&' : '')
-      const warnings = Array.isArray(plan['warnings']) ? plan['warnings'].map(String) : []
-      const done = has('plan') ? [] : ['The broker has been changed.']
-      return {
-        text: [String(plan['text']).trimEnd(), ...warnings, ...done].join('\n'),
-        value: plan,
-      }
-    },
+    run: apply,
   },
 ]
 
+async function apply(call: Call, file?: string): Promise<Report> {
+  const { api, has } = call
+  const text = await readInput(file)
+  const prune = has('prune') ? 'prune=true&' : ''
+  const plan = await api.post(`/definitions/plan?${prune}`, text)
+  if (!isItem(plan) || !isItem(plan['summary']))
+    throw new CliError('this broker cannot plan changes', exitCodes.software)
+  const { add = 0, change = 0, conflict = 0, delete: deleted = 0 } = plan['summary'] as Counts
+  const shown = [String(plan['text']).trimEnd(), ...warningsOf(plan)]
+  if (has('plan')) return { text: [...shown, `Plan id: ${plan['id']}`].join('\n'), value: plan }
+  const id = call.option('plan-id') ?? String(plan['id'])
+  const isConfirmed = has('yes') || call.option('plan-id') !== undefined
+  const asks = deleted > 0 && !isConfirmed && process.stdin.isTTY && process.stderr.isTTY
+  if (asks) await confirmDeletion(shown, deleted)
+  await importFile(call, text, `${prune}plan_id=${encodeURIComponent(id)}&`)
+  const done =
+    add + change + deleted === 0 ? 'Nothing was changed.' : 'The broker has been changed.'
+  const lines = [...(asks ? [] : shown), done]
+  if (conflict === 0) return { text: lines.join('\n'), value: plan }
+  lines.push(
+    'The broker still differs from the file: to change a queue or an exchange marked with !, delete it first.',
+  )
+  return { text: lines.join('\n'), value: plan, exitCode: exitCodes.failed }
+}
+
+type Counts = Readonly<Partial<Record<string, number>>>
+
+function warningsOf({ warnings }: Item): string[] {
+  return Array.isArray(warnings) ? warnings.map((each) => `Warning: ${each}`) : []
+}
+
+/** Throws unless the user agrees. */
+async function confirmDeletion(plan: readonly string[], count: number): Promise<void> {
+  const { createInterface } = await import('node:readline/promises')
+  process.stderr.write(`${plan.join('\n')}\n`)
+  const terminal = createInterface({ input: process.stdin, output: process.stderr })
+  const question = `${count} to delete, queues with their messages. Type 'delete' to go on: `
+  const answer = await terminal.question(question).catch(() => '')
+  terminal.close()
+  if (answer.trim() !== 'delete') throw new CliError('nothing was changed', exitCodes.failed)
+}
+
 /**
  * Imports a file, and shows how far that has come if it takes long. The import goes on when this program is
- * interrupted.
+ * interrupted. Returns its warnings.
  */
-async function importFile({ api, quiet }: Call, text: string, query: string = ''): Promise<void> {
+async function importFile({ api, quiet }: Call, text: string, query = ''): Promise<string[]> {
   let job = await api.post(`/definitions?${query}background=true`, text)
   const { stderr } = process
   const isShown = stderr.isTTY && !quiet
@@ -97,7 +135,8 @@ async function importFile({ api, quiet }: Call, text: string, query: string = ''
     job = await api.get(path`/imports/${String(job['id'])}`)
   }
   if (isShown) stderr.write('\r\x1b[K')
-  if (!isItem(job) || typeof job['reason'] !== 'string') return
+  if (!isItem(job)) return []
+  if (typeof job['reason'] !== 'string') return warningsOf(job)
   const code = job['error'] === 'service_unavailable' ? exitCodes.unavailable : exitCodes.data
   throw new CliError(job['reason'], code)
 }
@@ -113,10 +152,11 @@ function checkFormat(call: Call): void {
 }
 
 /** Reads a file, or the standard input if `file` is undefined or `-`. */
-export async function readInput(file: string | undefined): Promise<string> {
-  if (file !== undefined && file !== '-') return onFile(() => readFileSync(file, 'utf8'))
+async function readInput(file: string | undefined): Promise<string> {
+  if (file !== undefined && file !== '-') return onFile(() => decodeFile(readFileSync(file)))
   const { readAll } = await import('../input.ts')
-  return (await readAll()).toString()
+  const bytes = await readAll()
+  return onFile(() => decodeFile(bytes))
 }
 
 export function onFile<T>(read: () => T): T {

@@ -1,10 +1,9 @@
 // Reads the body of a request as a definitions file: JSON, YAML, or the form of a web page with such a file.
 
-import { parseFileText } from '../../../shared/definitions/file-text.ts'
-import { DefinitionsError } from '../../../shared/definitions/json-item.ts'
+import { DefinitionsError } from '../../../shared/definitions/faults.ts'
+import { decodeFile, parseFileText } from '../../../shared/definitions/file-text.ts'
 import type { ReadDefinitions } from '../../../shared/definitions/reader.ts'
 import { readDefinitions } from '../../../shared/definitions/reader.ts'
-import { isJsonObject } from '../../../shared/message/json-table.ts'
 
 export interface UploadedBody {
   readonly bytes: Uint8Array
@@ -26,15 +25,18 @@ const ownPage = /^(?![\w+.-]*:|[\\/]{2})[\x21-\x7e]*$/
 /** Throws a DefinitionsError if the file cannot be used. */
 export async function readBody({ bytes, contentType, vhost }: UploadedBody): Promise<Upload> {
   if (!contentType.startsWith('multipart/form-data')) {
-    const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('utf8')
-    return { file: readDefinitions(await parse(text), vhost), redirect: undefined }
+    return {
+      file: readDefinitions(await parseFileText(decodeFile(bytes)), vhost),
+      redirect: undefined,
+    }
   }
   const form = await formOf(bytes, contentType)
   const file = form.get('file')
   const redirect = form.get('redirect')
-  const text = file === null ? '' : typeof file === 'string' ? file : await file.text()
+  if (file === null) throw new DefinitionsError("the form has no field 'file'")
+  const text = typeof file === 'string' ? file : decodeFile(await file.bytes())
   return {
-    file: readDefinitions(await parse(text), vhost),
+    file: readDefinitions(await parseFileText(text), vhost),
     redirect: typeof redirect === 'string' && ownPage.test(redirect) ? redirect : undefined,
   }
 }
@@ -46,11 +48,4 @@ async function formOf(bytes: Uint8Array, type: string): Promise<FormData> {
   } catch {
     throw new DefinitionsError('the form cannot be read')
   }
-}
-
-async function parse(text: string): Promise<unknown> {
-  if (text.trim() === '') return {}
-  const file = await parseFileText(text).catch(() => undefined)
-  if (isJsonObject(file)) return file
-  throw new DefinitionsError('failed_to_parse_json')
 }

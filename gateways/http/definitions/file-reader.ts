@@ -9,7 +9,7 @@ import type { Piscina } from 'piscina'
 import { unpack } from '../../../shared/bus/control.ts'
 import type { Definitions } from '../../../shared/definitions/definitions.ts'
 import { noDefinitions } from '../../../shared/definitions/definitions.ts'
-import { DefinitionsError } from '../../../shared/definitions/json-item.ts'
+import { DefinitionsError } from '../../../shared/definitions/faults.ts'
 import type { Gradual } from '../../../shared/gradual.ts'
 import { badRequest } from '../api-error.ts'
 import { inTurns } from '../turns.ts'
@@ -44,8 +44,8 @@ export class FileReader {
     this.pool ??= startPool()
     const read: PackedUpload = await (await this.pool).run(upload)
     if (read.problem !== undefined) throw new DefinitionsError(read.problem)
-    const { lists, parts, redirect, warnings } = read
-    return { file: { definitions: await inTurns(unpackParts(parts)), lists, warnings }, redirect }
+    const { parts, redirect, rest } = read
+    return { file: { ...rest, definitions: await inTurns(unpackParts(parts)) }, redirect }
   }
 }
 

@@ -3,13 +3,16 @@
 
 import type { CommandAnswer, CommandName, CommandOf } from '../../../shared/bus/commands.ts'
 import type { ImportStep } from '../../../shared/definitions/import.ts'
-import { importSteps, runSteps } from '../../../shared/definitions/import.ts'
+import { runSteps } from '../../../shared/definitions/import.ts'
 import type { Plan } from '../../../shared/definitions/plan.ts'
-import { logWarnings, warningsMax } from '../../../shared/definitions/warnings.ts'
+import { stepsOfPlan } from '../../../shared/definitions/plan.ts'
+import { firstWarnings, logWarnings } from '../../../shared/definitions/warnings.ts'
+import { plainTextOf } from '../../../shared/errors.ts'
 import type { Api } from '../api.ts'
 import { ApiError, badRequest } from '../api-error.ts'
 import { askLinks } from '../link-status.ts'
 import type { Json } from '../lists/list.ts'
+import { sendCommand } from './send-command.ts'
 import type { UploadPlan } from './upload-plan.ts'
 
 /** How many imports are remembered. */
@@ -28,7 +31,7 @@ export class Import {
   private done: number
   private isCancelled: boolean
   private isLogged: boolean
-  private warnings: readonly string[]
+  private readonly warnings: readonly string[]
   private linksStopped: Promise<unknown> | undefined
   /** Why it has ended before everything was done. */
   error: ApiError | undefined
@@ -46,7 +49,12 @@ export class Import {
     this.done = 0
     this.isCancelled = false
     this.isLogged = false
-    this.warnings = warnings
+    this.warnings = firstWarnings([
+      ...plan.changes
+        .filter(({ action }) => action === 'conflict')
+        .map(({ what }) => `${what} differs from the file, and stays as it is`),
+      ...warnings,
+    ])
     this.error = undefined
     this.end = this.run(plan)
   }
@@ -75,7 +83,7 @@ export class Import {
       ended_at: this.endedAt ?? null,
       error: this.error?.error ?? null,
       reason: this.error?.reason ?? null,
-      warnings: this.warnings.slice(0, warningsMax),
+      warnings: this.warnings,
     }
   }
 
@@ -111,17 +119,16 @@ export class Import {
 
   private async run(plan: Plan): Promise<void> {
     const { host } = this.api
-    const result = await runSteps(
+    const refused = await runSteps(
       this.steps(plan),
       (command) => this.send(command),
       (done) => {
         this.done = done
       },
     )
-    this.warnings = [...this.warnings, ...result.warnings]
-    if (result.refused !== undefined) {
-      const { error, label } = result.refused
-      const text = `${label}: ${error.text}`
+    if (refused !== undefined) {
+      const { error, label } = refused
+      const text = `${label}: ${plainTextOf(error)}. The import has ended after ${this.done} of ${this.total} changes, which stay.`
       this.error =
         error.reason === 'diskFull'
           ? new ApiError(503, 'service_unavailable', text)
@@ -129,7 +136,6 @@ export class Import {
     }
     this.endedAt = host.wall()
     this.log()
-    this.warnings = this.warnings.slice(0, warningsMax)
   }
 
   private async send<K extends CommandName>(command: CommandOf<K>): Promise<CommandAnswer<K>> {
@@ -139,24 +145,19 @@ export class Import {
       this.linksStopped ??= askLinks(host, { links: 'all' }).catch(() => undefined)
       await this.linksStopped
     }
-    return new Promise((resolve) => {
-      host.port.command(command, resolve)
-      host.flushSoon()
-    })
+    return sendCommand(this.api, command)
   }
 
-  private *steps({ missing, deletions }: Plan): Generator<ImportStep> {
-    for (const steps of [importSteps(missing), deletions]) {
-      for (const step of steps) {
-        if (this.isCancelled) return
-        yield step
-      }
+  private *steps(plan: Plan): Generator<ImportStep> {
+    for (const step of stepsOfPlan(plan)) {
+      if (this.isCancelled) return
+      yield step
     }
   }
 }
 
 interface ImportRequest {
-  readonly plan: UploadPlan
+  readonly plan: Omit<UploadPlan, 'now'>
   readonly user: string
   readonly address: string
   /** Undefined: it is for the node. */

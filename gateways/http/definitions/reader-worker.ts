@@ -4,7 +4,8 @@
 import { pack } from '../../../shared/bus/control.ts'
 import type { DefinitionKind } from '../../../shared/definitions/definitions.ts'
 import { definitionKinds } from '../../../shared/definitions/definitions.ts'
-import { DefinitionsError } from '../../../shared/definitions/json-item.ts'
+import { DefinitionsError, faultsMax } from '../../../shared/definitions/faults.ts'
+import type { ReadDefinitions } from '../../../shared/definitions/reader.ts'
 import type { UploadedBody } from './body-reader.ts'
 import { readBody } from './body-reader.ts'
 
@@ -19,8 +20,7 @@ export type PackedUpload =
   | {
       readonly problem?: undefined
       readonly parts: readonly PackedPart[]
-      readonly lists: ReadonlySet<string>
-      readonly warnings: readonly string[]
+      readonly rest: Omit<ReadDefinitions, 'definitions'>
       readonly redirect: string | undefined
     }
 
@@ -29,15 +29,16 @@ const recordsPerPart = 100
 export async function readPacked(body: UploadedBody): Promise<PackedUpload> {
   try {
     const { file, redirect } = await readBody(body)
+    const { definitions, ...rest } = file
     const parts = definitionKinds.flatMap((kind) => {
-      const records = file.definitions[kind]
+      const records = definitions[kind]
       return Array.from({ length: Math.ceil(records.length / recordsPerPart) }, (_, index) => {
         const from = index * recordsPerPart
         // Copied, because the result of msgpack is a part of a larger buffer.
         return { kind, records: new Uint8Array(pack(records.slice(from, from + recordsPerPart))) }
       })
     })
-    return { parts, lists: file.lists, warnings: file.warnings, redirect }
+    return { parts, rest: { ...rest, faults: rest.faults.slice(0, faultsMax) }, redirect }
   } catch (error) {
     if (error instanceof DefinitionsError) return { problem: error.message }
     throw error

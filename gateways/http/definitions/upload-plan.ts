@@ -1,23 +1,32 @@
-// Compares an uploaded definitions file with what is declared: only what differs has to be imported.
+// Compares an uploaded definitions file with what is declared, since only what differs has to be imported,
+// and has the registry try that. A plan and an import begin in this same way.
 
+import type { Definitions } from '../../../shared/definitions/definitions.ts'
+import { faultsText } from '../../../shared/definitions/faults.ts'
 import type { Plan, PlanOptions } from '../../../shared/definitions/plan.ts'
-import { planImport } from '../../../shared/definitions/plan.ts'
+import { planImport, stepsOfPlan } from '../../../shared/definitions/plan.ts'
+import { planId } from '../../../shared/definitions/plan-id.ts'
 import { countActions, planText } from '../../../shared/definitions/plan-text.ts'
 import type { ReadDefinitions } from '../../../shared/definitions/reader.ts'
+import { tryImport } from '../../../shared/definitions/trial.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
 import type { Api } from '../api.ts'
+import { ApiError, badRequest } from '../api-error.ts'
 import type { Json } from '../lists/list.ts'
 import { inTurns } from '../turns.ts'
 import { declaredOn } from './declared.ts'
+import { sendCommand } from './send-command.ts'
 
 /** What an import would do. */
 export interface UploadPlan {
   readonly plan: Plan
+  /** What the plan was made from. */
+  readonly now: Definitions
   /** What the file has and nobody can import, one line each. */
   readonly warnings: readonly string[]
 }
 
-/** Compares a file with what is declared on the node, or in `vhost`. */
+/** Compares a file with what is declared on the node, or in `vhost`. Throws a 400 that names all its faults. */
 export async function planUpload(
   api: Api,
   file: ReadDefinitions,
@@ -25,13 +34,31 @@ export async function planUpload(
   options: PlanOptions,
 ): Promise<UploadPlan> {
   const now = await inTurns(declaredOn(api, vhost))
-  return { plan: await inTurns(planImport(file, now, options)), warnings: file.warnings }
+  // What could not be read would look as if it had to be deleted.
+  const prune = options.prune && file.faults.length === 0
+  const plan = await inTurns(planImport(file, now, { ...options, prune }))
+  const tried = [{ file, steps: stepsOfPlan(plan) }]
+  const [found = file] = await tryImport(tried, (command) => sendCommand(api, command), inTurns)
+  const faults = [...found.faults, ...plan.faults]
+  if (faults.length > 0) throw badRequest(faultsText(faults))
+  return { plan, now, warnings: found.warnings }
+}
+
+/** Throws a 409 unless the plan is the one that was shown with that id. */
+export async function checkPlanId({ plan, now }: UploadPlan, id: unknown): Promise<void> {
+  if (id === (await inTurns(planId(plan, now)))) return
+  throw new ApiError(
+    409,
+    'plan_changed',
+    'The broker or the file has changed since the plan was shown, so nothing was imported. Look at the new plan.',
+  )
 }
 
 /** A plan as the API answers it; `text` is for people. */
-export function renderPlan({ plan, warnings }: UploadPlan): Json {
+export async function renderPlan({ plan, now, warnings }: UploadPlan): Promise<Json> {
   const { changes, unchanged } = plan
   return {
+    id: await inTurns(planId(plan, now)),
     summary: { ...countActions(plan), unchanged },
     changes,
     warnings,

@@ -20,7 +20,7 @@ import { FileReader } from '../definitions/file-reader.ts'
 import type { Import } from '../definitions/imports.ts'
 import { Imports } from '../definitions/imports.ts'
 import type { UploadPlan } from '../definitions/upload-plan.ts'
-import { planUpload, renderPlan } from '../definitions/upload-plan.ts'
+import { checkPlanId, planUpload, renderPlan } from '../definitions/upload-plan.ts'
 import { inTurns, textInTurns } from '../turns.ts'
 
 interface PlannedUpload {
@@ -38,7 +38,7 @@ const fileName = /^[\w!#$%&'*+.^`|~-]+$/
 
 export function addDefinitionRoutes(server: FastifyInstance, api: Api): void {
   const administrator = { config: { access: 'administrator' } } as const
-  const startId = randomUUID()
+  const exportTo = exportHandler(api)
   const reader = new FileReader()
   const imports = new Imports(api)
   server.addHook('onClose', async () => {
@@ -46,29 +46,6 @@ export function addDefinitionRoutes(server: FastifyInstance, api: Api): void {
     await reader.close()
   })
   addImportRoutes(server, imports)
-
-  const exportTo = async (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
-    const vhost = vhostOf(api, request, badRequest('vhost_not_found'))
-    const { columns, download, secrets } = queryOf(request)
-    if (download !== undefined) {
-      if (!fileName.test(String(download))) throw badRequest('download is not a file name')
-      reply.header('content-disposition', `attachment; filename=${download}`)
-    }
-    const hasSecrets = booleanOf(secrets, true)
-    const part = `${vhost?.id ?? 'node'}-${encodeURIComponent(String(columns))}-${hasSecrets}`
-    const tag = `"${startId}-${api.topology.version}-${part}"`
-    reply.header('etag', tag)
-    if (request.headers['if-none-match'] === tag) return reply.code(304).send()
-    const fields = { has: (field: string) => isExported(field, columns, hasSecrets) }
-    const declared = await inTurns(declaredOn(api, vhost))
-    const definitions = hasSecrets ? declared : redacted(declared)
-    const [only] = vhost === undefined ? [] : definitions.vhosts
-    const text =
-      only === undefined
-        ? writeNodeDefinitions(definitions, originOf(api), fields)
-        : writeVhostDefinitions(definitions, originOf(api), only, fields)
-    return reply.type('application/json').send(Readable.from(textInTurns(text)))
-  }
 
   const plan = async (request: FastifyRequest): Promise<PlannedUpload> => {
     const vhost = vhostOf(api, request, new ApiError(404, 'not_found', 'vhost_not_found'))
@@ -79,12 +56,13 @@ export function addDefinitionRoutes(server: FastifyInstance, api: Api): void {
   }
 
   const answerPlan = async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> =>
-    reply.send(renderPlan((await plan(request)).planned))
+    reply.send(await renderPlan((await plan(request)).planned))
 
   const importFrom = async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> => {
     const query = queryOf(request)
     if (query['plan'] === 'true') return answerPlan(request, reply)
     const { planned, redirect, vhost } = await plan(request)
+    if (query['plan_id'] !== undefined) await checkPlanId(planned, query['plan_id'])
     const started = imports.start({
       plan: planned,
       user: request.user.name,
@@ -117,6 +95,34 @@ export function addDefinitionRoutes(server: FastifyInstance, api: Api): void {
       scope.post(path, administrator, importFrom)
     }
   })
+}
+
+function exportHandler(
+  api: Api,
+): (request: FastifyRequest, reply: FastifyReply) => Promise<FastifyReply> {
+  const startId = randomUUID()
+  return async (request, reply) => {
+    const vhost = vhostOf(api, request, badRequest('vhost_not_found'))
+    const { columns, download, secrets } = queryOf(request)
+    if (download !== undefined) {
+      if (!fileName.test(String(download))) throw badRequest('download is not a file name')
+      reply.header('content-disposition', `attachment; filename=${download}`)
+    }
+    const hasSecrets = booleanOf(secrets, true)
+    const part = `${vhost?.id ?? 'node'}-${encodeURIComponent(String(columns))}-${hasSecrets}`
+    const tag = `"${startId}-${api.topology.version}-${part}"`
+    reply.header('etag', tag)
+    if (request.headers['if-none-match'] === tag) return reply.code(304).send()
+    const fields = { has: (field: string) => isExported(field, columns, hasSecrets) }
+    const declared = await inTurns(declaredOn(api, vhost))
+    const definitions = hasSecrets ? declared : redacted(declared)
+    const [only] = vhost === undefined ? [] : definitions.vhosts
+    const text =
+      only === undefined
+        ? writeNodeDefinitions(definitions, originOf(api), fields)
+        : writeVhostDefinitions(definitions, originOf(api), only, fields)
+    return reply.type('application/json').send(Readable.from(textInTurns(text)))
+  }
 }
 
 /** Imports that are under way, and how the last ones have ended. */

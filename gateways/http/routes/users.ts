@@ -3,7 +3,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { CommandOf, VhostPermissions } from '../../../shared/bus/commands.ts'
 import { passwordJson } from '../../../shared/definitions/password-json.ts'
-import { scryptAlgorithm, scryptHashBytes } from '../../../shared/topology/passwords.ts'
+import { isBase64, scryptAlgorithm, scryptHashBytes } from '../../../shared/topology/passwords.ts'
 import type { UserRecord } from '../../../shared/topology/records.ts'
 import type { Topology } from '../../../shared/topology/topology.ts'
 import type { Api, Query } from '../api.ts'
@@ -153,8 +153,4 @@ function readPermissions(topology: Topology, body: Query): VhostPermissions[] {
     ])
     return { vhost, configure, write, read }
   })
-}
-
-function isBase64(text: string): boolean {
-  return text.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(text)
 }

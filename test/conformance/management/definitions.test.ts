@@ -84,7 +84,7 @@ describeBrokers(
         const answer = await api.post(path, body)
         return `${answer.status} ${answer.body.reason}`
       }
-      expect(await reason('/definitions', [])).toBe('400 failed_to_parse_json')
+      expect(await reason('/definitions', [])).toMatch(/^400 .* has to be an object with lists/)
       expect(await reason('/definitions/nowhere', {})).toBe('404 vhost_not_found')
       const lost = { queues: [{ name: 'q', vhost: 'nowhere', arguments: {} }] }
       expect(await reason('/definitions', lost)).toMatch(/^400 queue 'q' in vhost 'nowhere': /)

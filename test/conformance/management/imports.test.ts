@@ -114,8 +114,9 @@ describeBrokers(
       const { api, vhost } = await start()
       const wrong = { name: 'wrong', arguments: { 'x-max-length': -1 } }
       const refused = await api.post(`/definitions/${vhost}?background=true`, fileOf([wrong]))
-      const { reason } = await ended(api, refused.body.id)
-      expect(reason).toContain("queue 'wrong'")
+      expect(refused.status).toBe(400)
+      expect(refused.body.reason).toContain("queue 'wrong'")
+      expect((await api.get(`/queues/${vhost}`)).body).toEqual([])
       const nameless = await api.post(`/definitions/${vhost}`, fileOf([{ durable: true }]))
       expect(nameless).toMatchObject({
         status: 400,

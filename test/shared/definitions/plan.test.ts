@@ -178,6 +178,18 @@ describe('a plan', () => {
     ])
   })
 
+  test('does not delete the vhost that a file of a whole node is imported into', () => {
+    const now = definitionsOf({ vhosts: [{ name: 'copy' }] })
+    const read = readDefinitions({ vhosts: [{ name: '/' }], queues: [] }, 'copy')
+    expect(changes(finish(planImport(read, now, { prune: true, keepUser: '' })))).toEqual([])
+  })
+
+  test('has a fault if the file needs what it would delete', () => {
+    expect(plan({ ...file, queues: [file.queues[0]] }, file, true).faults).toEqual([
+      expect.stringMatching(/^binding .*: queue 'r' in vhost '\/' is not in the file/),
+    ])
+  })
+
   test('deletes nothing that clients have made for themselves, nor the user who asks', () => {
     const now = {
       users: [{ name: 'guest', tags: [] }],

@@ -113,7 +113,35 @@ describe('a definitions file', () => {
     expect(definitions.queues[0]?.vhost).toBe('shop')
     expect(definitions.bindings[0]?.vhost).toBe('shop')
     expect(definitions.users).toEqual([])
-    expect(() => readDefinitions(file)).toThrow(/^exchanges\[0\] 'x': vhost is missing/)
+    expect(readDefinitions(file).faults[0]).toMatch(/^exchanges\[0\] 'x': vhost is missing/)
+  })
+
+  test('may have the further keys of exports, and comments', () => {
+    const exported = {
+      ...{ rabbit_version: '4.4.2', product_name: 'RabbitMQ', product_version: '4.4.2' },
+      ...{ rabbitmq_definition_format: 'cluster', original_cluster_name: 'c', explanation: '' },
+      ...{ original_vhost_name: '/', metadata: {}, description: '', limits: [] },
+      vhosts: [{ name: '/', dir: '42', tracing: false, cluster_state: {} }],
+      bindings: [{ vhost: '/', source: 'x', destination: 'q', properties_key: '~' }],
+      mqtt_permissions: [],
+    }
+    expect(readDefinitions(exported)).toMatchObject({ faults: [], warnings: [] })
+    const queues = ['a', 'b'].map((name) => ({ vhost: '/', name, _why: '', owner: 'shop' }))
+    expect(readDefinitions({ $schema: '', 'x-anchors': [{}], queues })).toMatchObject({
+      faults: [],
+      warnings: ["the field 'owner' of queues is left out: it is not known"],
+    })
+  })
+
+  test('loses the bindings of what only the exporting broker can have, with a warning', () => {
+    const bindings = [
+      { source: 'amq.topic', destination: 'amq.gen-x' },
+      { source: 'amq.rabbitmq.event', destination: 'q' },
+      { source: 'amq.rabbitmq.trace', destination: 'q' },
+    ]
+    const { definitions, warnings } = readDefinitions({ bindings }, '/')
+    expect(definitions.bindings).toMatchObject([{ source: 'amq.rabbitmq.trace' }])
+    expect(warnings).toHaveLength(2)
   })
 
   test('keeps arguments as they are, nested ones too', () => {
@@ -150,8 +178,34 @@ describe('an error names the item and the field', () => {
       { permissions: [{ user: 'u', vhost: '/', write: '', read: '' }] },
       /^permissions\[0\] 'u': configure is missing$/,
     ],
-    [[], /has to be a JSON object$/],
+    [{ users: [{ name: 'u', password: 123456 }] }, /password should be a text, but is not$/],
+    [{ global_parameters: [{ name: 'p' }] }, /value is missing$/],
+    [{ polices: [] }, /^there is no list 'polices': did you mean 'policies'\?$/],
+    [{ rabbit_version: '4.1.0', policy: [{}] }, /did you mean 'policies'/],
+    [{ queues: [], streams: [{ name: 's' }] }, /^there is no list 'streams', only users, /],
+    [{ definitions: { queues: [] } }, /^there is no list 'definitions'/],
+    [
+      { queues: [{ vhost: '/', name: 'q', autoDelete: true }] },
+      /^queues\[0\] 'q': there is no field 'autoDelete': did you mean 'auto_delete'\?$/,
+    ],
+    [
+      { bindings: [{ vhost: '/', source: 'x', destination: 'q', 'routing-key': 'k' }] },
+      /did you mean 'routing_key'/,
+    ],
   ])('%j', (file, message) => {
-    expect(() => readDefinitions(file)).toThrow(message)
+    expect(readDefinitions(file).faults).toEqual([expect.stringMatching(message)])
+  })
+
+  test('of each fault, also of several in one item', () => {
+    const queues = [
+      { vhost: '/', name: 'q', durable: 'yes', auto_delete: 0 },
+      { name: 7, vhost: '/' },
+    ]
+    expect(readDefinitions({ queues, exchanges: [{ vhost: '/', name: 'x' }] }).faults).toEqual([
+      "exchanges[0] 'x': type is missing",
+      `queues[0] 'q': durable should be true or false, but is "yes"`,
+      "queues[0] 'q': auto_delete should be true or false, but is 0",
+      'queues[1]: name should be a text, but is 7',
+    ])
   })
 })

@@ -22,6 +22,7 @@ const value = fields({ value: told(anything, 'any JSON') }, ['value'])
 const importQuery: Readonly<Record<string, Schema>> = {
   plan: told(flag, 'only tell what an import would change'),
   prune: told(flag, 'delete what the file does not have'),
+  plan_id: told(text, 'the `id` of a plan: nothing is imported unless it still holds'),
   background: told(flag, 'answer after half a second, though the import may still be under way'),
 }
 const importAnswers = {
@@ -70,6 +71,7 @@ export const settings: Chapter = {
     Parameter: fields({ vhost: text, component: text, name: text, value: anything }),
     GlobalParameter: fields({ name: text, value: anything }),
     ImportPlan: allFields({
+      id: told(text, 'for `plan_id` of the import'),
       summary: told(table, 'how many things would be added, changed, deleted, and left'),
       changes: listOf(table),
       warnings: listOf(text),
@@ -206,10 +208,11 @@ function definitionsAt(path: string, what: string): Record<string, Operation> {
     [`POST ${path}`]: {
       summary: `Imports ${what}`,
       description:
-        'The body is a file as the export gives it, in JSON or YAML, or a form with the field `file`.',
+        'The body is a file as the export gives it, in JSON or YAML, or a form with the field `file`. If it has a fault, nothing changes, and `reason` has a line for each.',
       query: importQuery,
       body: table,
       answers: importAnswers,
+      refusals: { 409: 'The plan is another one than `plan_id` names, or the import was ended' },
     },
   }
 }
