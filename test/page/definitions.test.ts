@@ -4,6 +4,10 @@ import { text } from 'node:stream/consumers'
 import { expect, it } from 'vitest'
 import { describePage } from '../support/page.ts'
 
+function fileOf(name: string, content: object) {
+  return { name, mimeType: 'application/json', buffer: Buffer.from(JSON.stringify(content)) }
+}
+
 describePage('definitions on the management page', (use) => {
   it('are taken away in a file, and come back after a look at what changes', async () => {
     const { api, clients } = use()
@@ -44,6 +48,67 @@ describePage('definitions on the management page', (use) => {
     expect((await api.get(`/queues/${vhost}/old`)).status).toBe(404)
     await api.delete(`/vhosts/${vhost}`)
     await api.delete(`/queues/%2F/${name}`)
+  })
+
+  it('delete no queue that was declared after the preview', async () => {
+    const { api, clients } = use()
+    const vhost = clients.name('late')
+    await api.put(`/vhosts/${vhost}`)
+    await api.put(`/queues/${vhost}/old`, { durable: true })
+    const page = await use().open('definitions')
+    await page.getByLabel('Definitions file').setInputFiles(fileOf('none.json', { queues: [] }))
+    await page.getByLabel('Into').selectOption(vhost)
+    await page.getByLabel('Delete what the file does not have').check()
+    await page.getByRole('button', { name: 'Show what would change' }).click()
+    await page.getByRole('button', { name: 'Import and delete' }).click()
+    await api.put(`/queues/${vhost}/late`, { durable: true })
+    await page.getByLabel(/^Type/).fill('delete')
+    await page.getByRole('dialog').getByRole('button', { name: 'Import and delete' }).click()
+    await page.getByText('Nothing was imported, because the broker has changed').waitFor()
+    await page.getByText(`queue 'late' in vhost '${vhost}'`).waitFor()
+    expect(await page.getByRole('dialog').count()).toBe(0)
+    expect((await api.get(`/queues/${vhost}`)).body).toHaveLength(2)
+    await use().check(page, 'definitions-renewed')
+    await api.delete(`/vhosts/${vhost}`)
+  })
+
+  it('offer no import of an earlier choice', async () => {
+    const page = await use().open('definitions')
+    const file = (name: string) => fileOf(`${name}.json`, { queues: [{ vhost: '/', name }] })
+    const show = page.getByRole('button', { name: 'Show what would change' })
+    const importIt = page.getByRole('button', { name: 'Import it' })
+    await page.getByLabel('Definitions file').setInputFiles(file('first'))
+    for (const choose of [
+      () => page.getByLabel('Definitions file').setInputFiles(file('second')),
+      () => page.getByLabel('Into').selectOption('/'),
+      () => page.getByLabel('Delete what the file does not have').check(),
+    ]) {
+      await show.click()
+      await importIt.waitFor()
+      await choose()
+      await importIt.waitFor({ state: 'detached' })
+    }
+    await page.getByLabel('Delete what the file does not have').uncheck()
+    // Another file is chosen while the plan of the one before is under way.
+    await page.route(/plan=true/, async (route) => {
+      await page.getByLabel('Definitions file').setInputFiles(file('third'))
+      await route.continue()
+    })
+    await Promise.all([page.waitForResponse(/plan=true/), show.click()])
+    await show.click({ trial: true })
+    expect(await importIt.count()).toBe(0)
+  })
+
+  it('with faults show all of them, as text, and offer no import', async () => {
+    const page = await use().open('definitions')
+    const exchanges = [{ vhost: '/', name: '<img src=x>', type: 'topik' }]
+    const file = fileOf('bad.json', { exchanges, polices: [] })
+    await page.getByLabel('Definitions file').setInputFiles(file)
+    await page.getByRole('button', { name: 'Show what would change' }).click()
+    await page.getByText("did you mean 'policies'?").waitFor()
+    await page.getByText(/^exchange '<img src=x>' .*'topik'/).waitFor()
+    expect(await page.getByRole('button', { name: 'Import it' }).count()).toBe(0)
+    await use().check(page, 'definitions-faults')
   })
 
   it('have parameters, which are set, changed and deleted', async () => {

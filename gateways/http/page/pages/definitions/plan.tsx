@@ -4,7 +4,7 @@ import type { VNode } from 'preact'
 import type { Tone } from '../../parts/badge.tsx'
 import { Badge } from '../../parts/badge.tsx'
 import { Name } from '../../parts/name.tsx'
-import { count } from '../../parts/numbers.ts'
+import { count, counted } from '../../parts/numbers.ts'
 
 type Action = 'add' | 'change' | 'conflict' | 'delete'
 
@@ -15,12 +15,16 @@ interface Difference {
 }
 
 export interface Plan {
+  /** The import names it, and is refused if it would do anything else. */
+  readonly id: string
   readonly summary: Readonly<Record<Action | 'unchanged', number>>
   readonly changes: readonly {
     readonly action: Action
     /** As `queue 'orders' in vhost '/'`. */
     readonly what: string
     readonly differences: readonly Difference[]
+    /** Of a vhost that is deleted: how many durable queues go with it. */
+    readonly queues?: number
   }[]
   /** What the file has and nobody can import. */
   readonly warnings: readonly string[]
@@ -33,11 +37,17 @@ const actions: Readonly<Record<Action, readonly [Tone, string]>> = {
   delete: ['bad', 'delete'],
 }
 
+const order: readonly Action[] = ['delete', 'conflict', 'change', 'add']
+
 /** More than anybody reads. */
 const shownMax = 500
 
 export function PlanView({ plan }: { readonly plan: Plan }): VNode {
-  const { changes, summary, warnings } = plan
+  const { summary, warnings } = plan
+  // A long list is cut, and must not lose what hurts most.
+  const changes = plan.changes.toSorted(
+    (one, other) => order.indexOf(one.action) - order.indexOf(other.action),
+  )
   const isNothing = changes.length === 0
   return (
     <>
@@ -57,10 +67,15 @@ export function PlanView({ plan }: { readonly plan: Plan }): VNode {
       {!isNothing && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: it is scrolled by the keyboard.
         <ul class="plan" tabIndex={0} aria-label="Changes">
-          {changes.slice(0, shownMax).map(({ action, differences, what }) => (
+          {changes.slice(0, shownMax).map(({ action, differences, queues, what }) => (
             <li key={`${action} ${what}`}>
               <Badge tone={actions[action][0]}>{actions[action][1]}</Badge>
               <Name text={what} />
+              {queues !== undefined && (
+                <span class="quiet">
+                  with all that is in it: {counted(queues, 'durable queue')}
+                </span>
+              )}
               {differences.map((difference) => (
                 <span key={difference.field} class="quiet">
                   <Name text={differenceText(difference)} />
@@ -75,7 +90,21 @@ export function PlanView({ plan }: { readonly plan: Plan }): VNode {
   )
 }
 
+/** The broker gives a line for each fault. */
+export function FaultList({ text }: { readonly text: string }): VNode {
+  return (
+    <div class="form import-plan" role="alert">
+      <h3>The file cannot be imported</h3>
+      {text.split('\n').map((fault) => (
+        <p key={fault} class="notice bad">
+          <Name text={fault} />
+        </p>
+      ))}
+    </div>
+  )
+}
+
 function differenceText({ field, now, wanted }: Difference): string {
   const before = now === undefined ? 'none' : JSON.stringify(now)
-  return `${field}: ${before} → ${JSON.stringify(wanted)}`
+  return `${field}: ${before} → ${JSON.stringify(wanted) ?? 'none'}`
 }
