@@ -12,6 +12,7 @@ import {
   scryptAlgorithm,
 } from '../../shared/topology/passwords.ts'
 import { checkPermissionPatterns, checkTopicPatterns } from '../../shared/topology/permissions.ts'
+import { checkSameIds } from '../../shared/topology/same-ids.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { decided, refused, unchanged } from './decision.ts'
@@ -85,6 +86,8 @@ export function deleteVhost(context: RegistryContext, op: CommandOf<'deleteVhost
   const vhost = context.topology.vhosts.get(op.name)
   if (vhost === undefined) return refused(noSuch('vhost', op.name))
   if (vhost.isProtected) return refused(protectedVhost(op.name))
+  const replaced = checkSameIds(op, vhost)
+  if (replaced !== undefined) return refused(replaced)
   return decided([{ change: 'vhostDeleted', id: vhost.id }])
 }
 

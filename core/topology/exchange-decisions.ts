@@ -8,6 +8,7 @@ import { wrongArgument } from '../../shared/message/wrong-value.ts'
 import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
 import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
 import type { ExchangeRecord, VhostRecord } from '../../shared/topology/records.ts'
+import { checkSameIds } from '../../shared/topology/same-ids.ts'
 import { exchangeTypeOf } from '../routing/exchange-types.ts'
 import { checkSameArgument, inequivalent } from './arguments.ts'
 import { checkForwarding } from './binding-decisions.ts'
@@ -64,6 +65,8 @@ export function deleteExchange(
   if (denied !== undefined) return refused(denied)
   const exchange = vhost.exchanges.get(name)
   if (exchange === undefined) return unchanged()
+  const replaced = checkSameIds(op, exchange)
+  if (replaced !== undefined) return refused(replaced)
   if (op.ifUnused && exchange.outbound.size > 0) {
     return refused(preconditionFailed(`${resourceText('exchange', name, vhost.name)} in use`))
   }

@@ -1,7 +1,7 @@
 // Describes the endpoints of virtual hosts, policies, parameters and definitions.
 
 import type { Chapter, Operation } from '../operation.ts'
-import { conditional, does, lists, listsAll, sets, shows } from '../operation.ts'
+import { conditional, does, lists, listsAll, marked, sets, shows } from '../operation.ts'
 import type { Schema } from '../schema.ts'
 import {
   allFields,
@@ -54,6 +54,7 @@ export const settings: Chapter = {
       description: text,
       tags: listOf(text),
       default_queue_type: text,
+      mark: told(text, 'for its deletion; only for a single virtual host'),
       protected_from_deletion: flag,
       tracing: flag,
       cluster_state: table,
@@ -93,7 +94,8 @@ export const settings: Chapter = {
       conditional,
     ),
     'DELETE /vhosts/:vhost': does('Deletes a virtual host with all that is in it', {
-      refusals: { 412: 'It is protected from deletion' },
+      query: marked.query,
+      refusals: { 412: 'It is protected from deletion, or the mark is that of an earlier one' },
     }),
     'POST /vhosts/:vhost/deletion/protection': does('Protects a virtual host from deletion'),
     'DELETE /vhosts/:vhost/deletion/protection': does('Lets a virtual host be deleted again'),
