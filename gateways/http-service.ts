@@ -7,6 +7,9 @@ import { planListeners } from './host/listener-plan.ts'
 export function planHttp(config: Config): HttpService {
   return {
     listeners: planListeners(config, 'http', [], false),
-    start: async (host) => (await import('./http/index.ts')).createHttpApp(host),
+    start: async (host) =>
+      (await import('./http/index.ts')).createHttpApp(host, async () =>
+        (await import('./mqtt/operator/state.ts')).openMqttState(host),
+      ),
   }
 }

@@ -10,6 +10,7 @@ import { exchangeVerbs } from './verbs/exchanges.ts'
 import { healthVerbs } from './verbs/health.ts'
 import { linkVerbs } from './verbs/links.ts'
 import { messageVerbs } from './verbs/messages.ts'
+import { mqttVerbs } from './verbs/mqtt.ts'
 import { clusterVerbs, longStatus } from './verbs/node.ts'
 import { absentVerbs } from './verbs/not-here.ts'
 import { objectVerbs } from './verbs/objects.ts'
@@ -42,6 +43,7 @@ const forOperators: readonly VerbGroup[] = [
   { title: 'Queues', verbs: [...queueVerbs, ...queueControlVerbs, ...replicaVerbs] },
   { title: 'Exchanges and bindings', verbs: [...exchangeVerbs, ...routingVerbs] },
   { title: 'Clients', verbs: [...connectionVerbs, ...streamClientVerbs] },
+  { title: 'MQTT', verbs: mqttVerbs },
   { title: 'Users', verbs: userVerbs },
   { title: 'Permissions', verbs: permissionVerbs },
   { title: 'Security', verbs: securityVerbs },

@@ -43,6 +43,7 @@ export function openConnection(
     op.clientId,
     protocol,
   )
+  connection.givenName = op.givenName
   connection.convertsHeaders = op.convertsHeaders ?? protocol !== 'amqp091'
   state.setGrant(connection, op.grant)
   setTokenExpiry(state, connection, op.expiresAt)

@@ -48,6 +48,6 @@ export class KeyValueRequests {
   }
 }
 
-function readsRows({ ifHeads, isRepeated, quota }: OpOf<'keyValueWrite'>): boolean {
-  return isRepeated === true || ifHeads !== undefined || quota !== undefined
+function readsRows({ ifDigests, ifHeads, isRepeated, quota }: OpOf<'keyValueWrite'>): boolean {
+  return isRepeated === true || (ifHeads ?? ifDigests ?? quota) !== undefined
 }

@@ -95,6 +95,8 @@ export class ShardConnection implements Window {
   expiryTimer = -1
   /** The client id of MQTT; undefined for other protocols. */
   readonly clientId: string | undefined
+  /** What the client calls it, for operators. */
+  givenName: string | undefined = undefined
   readonly protocol: ClientProtocol
   convertsHeaders = false
   readonly channels: Set<ShardChannel>

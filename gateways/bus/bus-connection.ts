@@ -11,7 +11,6 @@ import { connectionWindow, deliveryCost } from '../../shared/bus/wire.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { connectionRefusal } from '../../shared/errors.ts'
 import { placeQueue, registryShard } from '../../shared/placement.ts'
-import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
 import type {
   ClientFilter,
   ConnectionFacts,
@@ -23,7 +22,7 @@ import type { Credentials } from '../login/credentials.ts'
 import type { ExternalLogin, LoginAnswer } from '../login/identity.ts'
 import { checkRenewal } from '../login/identity.ts'
 import { loginsOf } from '../login/logins.ts'
-import type { BusHost, ConnectionEvents } from './bus-host.ts'
+import type { BusHost, ConnectionEvents, OpenOptions } from './bus-host.ts'
 import { refundMemory } from './connection-allowance.ts'
 import { SettleBacklog } from './settle-backlog.ts'
 import { Window } from './window.ts'
@@ -45,18 +44,8 @@ export const Wait = {
   channelReply: 16,
 } as const
 
-export interface OpenOptions {
-  readonly vhost: string
-  /** The name of the connection, such as `127.0.0.1:50000 -> 127.0.0.1:5672`. */
-  readonly name: string
-  /** The value of `{client_id}` in topic permissions. */
-  readonly clientId?: string
-  /** For the counters; undefined: it counts as AMQP 0-9-1. */
-  readonly protocol?: ClientProtocol
-  /** See the request `openConnection`. */
-  readonly convertsHeaders?: boolean
-  readonly ignoresLimits?: boolean
-}
+/** Every shard keeps a given name, and lists repeat it for each channel and consumer. */
+const givenNameMax = 255
 
 /** Something that found a ring full, and is tried again when the bus has moved on. */
 export interface Unsent {
@@ -96,6 +85,7 @@ export class BusConnection implements ConnectionListener, Describable {
   readonly host: BusHost
   private readonly events: ConnectionEvents
   clientId: string | undefined
+  private givenName: string | undefined = undefined
   private parts: ConnectionPart[] | undefined
   /** How many answers have to come before the next frame is read. */
   private awaited: number
@@ -188,6 +178,7 @@ export class BusConnection implements ConnectionListener, Describable {
     const { port, user } = this
     const { name, vhost, ...details } = options
     const slot = port.connections.add(this)
+    this.givenName = (options.givenName ?? options.clientId)?.slice(0, givenNameMax) || undefined
     const op = {
       op: 'openConnection',
       connection: slot,
@@ -198,6 +189,7 @@ export class BusConnection implements ConnectionListener, Describable {
       window: connectionWindow,
       ...access,
       ...details,
+      givenName: this.givenName,
     } as const
     this.slot = slot
     this.vhost = vhost
@@ -631,12 +623,13 @@ export class BusConnection implements ConnectionListener, Describable {
   }
 
   /** Whether it is open, and one that `filter` asks for. */
-  private isWanted({ connection, isHeld, user, vhost }: ClientFilter): boolean {
+  private isWanted({ connection, isHeld, mqttSessions, user, vhost }: ClientFilter): boolean {
     return (
       this.slot !== 0 &&
       !this.opening &&
       (vhost === undefined || vhost === this.vhost) &&
       (user === undefined || user === this.user) &&
+      (mqttSessions === undefined || this.clientId !== undefined) &&
       (isHeld === undefined || this.isHeldUp()) &&
       (connection === undefined || connection === this.host.peer?.name)
     )
@@ -645,7 +638,8 @@ export class BusConnection implements ConnectionListener, Describable {
   /** Whose that is which the client has opened within the connection. Undefined as for `isWanted`. */
   ownerFor(filter: ClientFilter): OwnerFacts | undefined {
     if (!this.isWanted(filter)) return undefined
-    return { connection: this.host.peer?.name ?? '', user: this.user, vhost: this.vhost }
+    const { givenName, user, vhost } = this
+    return { connection: this.host.peer?.name ?? '', givenName, user, vhost }
   }
 
   /** Whether it is not read, since the shards take no more or it publishes too fast. */
@@ -656,11 +650,11 @@ export class BusConnection implements ConnectionListener, Describable {
   /** For Describable. */
   describe(filter: ClientFilter): ConnectionFacts | undefined {
     if (!this.isWanted(filter)) return undefined
-    const protocol = this.events.describe?.()
-    const socket = this.host.describe?.()
+    const protocol = this.events.describe?.(filter)
+    const socket = protocol && this.host.describe?.()
     if (protocol === undefined || socket === undefined) return undefined
-    const { user, vhost } = this
-    const facts = { user, vhost, state: this.state(), ...socket, ...protocol }
+    const { givenName, user, vhost } = this
+    const facts = { givenName, user, vhost, state: this.state(), ...socket, ...protocol }
     if (!this.isHeldUp()) return { kind: 'connection', ...facts }
     const heldBy = (this.waits & Wait.rate) !== 0 ? 'rate' : 'shards'
     return { kind: 'connection', heldBy, ...facts }

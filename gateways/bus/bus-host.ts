@@ -2,7 +2,8 @@
 
 import type { GatewayPort } from '../../shared/bus/gateway-port.ts'
 import type { Refusal } from '../../shared/errors.ts'
-import type { ProtocolFacts, SocketFacts } from '../host/client-facts.ts'
+import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
+import type { ClientFilter, ProtocolFacts, SocketFacts } from '../host/client-facts.ts'
 import type { GatewayHost, Peer } from '../host/protocol.ts'
 
 /** What a connection needs from its surroundings. The host of every session provides it. */
@@ -29,6 +30,21 @@ export interface BusHost {
   onFault?(error: unknown): void
 }
 
+export interface OpenOptions {
+  readonly vhost: string
+  /** The name of the connection, such as `127.0.0.1:50000 -> 127.0.0.1:5672`. */
+  readonly name: string
+  /** What the client calls the connection. Without it, that is the client id. */
+  readonly givenName?: string | undefined
+  /** The value of `{client_id}` in topic permissions. */
+  readonly clientId?: string
+  /** For the counters; undefined: it counts as AMQP 0-9-1. */
+  readonly protocol?: ClientProtocol
+  /** See the request `openConnection`. */
+  readonly convertsHeaders?: boolean
+  readonly ignoresLimits?: boolean
+}
+
 /** Events that a connection has not asked for. */
 export interface ConnectionEvents {
   /**
@@ -45,5 +61,5 @@ export interface ConnectionEvents {
   /** A cluster has a new leader, see the event `leaderChanged`. Only told with a client id. */
   onLeaderChanged?(shards: readonly number[], isSeamless: boolean): void
   /** What operators are told of the connection. Undefined as long as it is not open. */
-  describe?(): ProtocolFacts | undefined
+  describe?(filter: ClientFilter): ProtocolFacts | undefined
 }

@@ -3,6 +3,7 @@
 
 import { pack, unpack } from '../../shared/bus/control.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
+import { fieldOf, textOf } from '../../shared/message/value.ts'
 
 /** A packed table, one character for each byte; empty for an empty table. */
 export type KeptTable = string
@@ -13,4 +14,9 @@ export function keepTable(table: FieldTable): KeptTable {
 
 export function readTable(kept: KeptTable): FieldTable {
   return kept === '' ? [] : unpack(Buffer.from(kept, 'latin1'))
+}
+
+/** What a client calls its connection, by the properties that it has sent. */
+export function givenNameIn(properties: KeptTable): string | undefined {
+  return textOf(fieldOf(readTable(properties), 'connection_name'))
 }

@@ -11,6 +11,17 @@ export interface ClientFilter {
   readonly connection?: string | undefined
   /** Only connections that publish too fast, and are not read at the moment. */
   readonly isHeld?: true
+  /** Only the connections that have these sessions of MQTT. */
+  readonly mqttSessions?: readonly string[]
+  /** Connections of MQTT and STOMP also tell their subscriptions: this part of them. */
+  readonly subscriptions?: SubscriptionRange
+}
+
+export interface SubscriptionRange {
+  /** How many are left out at the beginning. */
+  readonly from: number
+  /** The part ends with the subscription that exceeds this. */
+  readonly bytesMax: number
 }
 
 /** Something that clients have open, and that operators can look at. */
@@ -43,6 +54,12 @@ export interface ClientName {
   readonly connection: string
   /** Its number within the connection; 0 for a connection. */
   readonly number: number
+  readonly givenName?: string | undefined
+  readonly user?: string
+  /** These are told of connections only. */
+  readonly protocol?: string
+  readonly containerId?: string | undefined
+  readonly mqttSession?: string | undefined
 }
 
 export interface ClientAnswer {
@@ -108,12 +125,45 @@ export interface ProtocolFacts {
   readonly heartbeatSeconds: number
   /** Only clients of AMQP 1.0 have one. */
   readonly containerId?: string
+  readonly mqttSession?: { readonly name: string; readonly expirySeconds: number }
+  /** The protocol cannot tell the client why its connection is closed. */
+  readonly hearsNoReason?: boolean
+  /** Only if the filter asks for them. */
+  readonly subscriptions?:
+    | SubscriptionPart<MqttSubscriptionFacts | StompSubscriptionFacts>
+    | undefined
+}
+
+export interface SubscriptionPart<T> {
+  readonly items: readonly T[]
+  readonly hasMore: boolean
+}
+
+export interface MqttSubscriptionFacts {
+  /** As the client gave it, with `$share/` and the group. */
+  readonly name: string
+  /** What is compared with topics. */
+  readonly filter: string
+  readonly qos: number
+  readonly noLocal: boolean
+  readonly retainAsPublished: boolean
+  /** Undefined if messages go straight to the client. */
+  readonly queue: string | undefined
+}
+
+export interface StompSubscriptionFacts {
+  readonly id: string | undefined
+  readonly destination: string
+  readonly ackMode: string
+  readonly queue: string
 }
 
 export type ConnectionState = 'running' | 'blocking' | 'blocked' | 'flow'
 
 export interface ConnectionFacts extends SocketFacts, ProtocolFacts {
   readonly kind: 'connection'
+  /** What the client calls it: its `connection_name`, or the client id of MQTT. */
+  readonly givenName?: string | undefined
   readonly user: string
   readonly vhost: string
   readonly state: ConnectionState
@@ -128,6 +178,8 @@ export interface OwnerFacts {
   readonly user: string
   readonly vhost: string
   readonly connection: string
+  /** What the client calls the connection. */
+  readonly givenName?: string | undefined
 }
 
 /** A channel of AMQP 0-9-1. */

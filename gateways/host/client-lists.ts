@@ -60,10 +60,14 @@ function factsAt(
 }
 
 function nameOf(facts: ClientFacts, place: number): ClientName {
-  const { vhost } = facts
-  if (facts.kind === 'connection') return { place, vhost, connection: facts.name, number: 0 }
+  const { givenName, user, vhost } = facts
+  if (facts.kind === 'connection') {
+    const { containerId, name: connection, protocol } = facts
+    const about = { givenName, user, protocol, containerId, mqttSession: facts.mqttSession?.name }
+    return { place, vhost, connection, number: 0, ...about }
+  }
   const number = 'number' in facts ? facts.number : facts.id
-  return { place, vhost, connection: facts.connection, number }
+  return { place, vhost, connection: facts.connection, number, givenName, user }
 }
 
 function isDescribable(entry: object | undefined): entry is Describable {

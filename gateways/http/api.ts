@@ -14,6 +14,7 @@ import type { Access as ResourceAccess, ResourceKind } from '../../shared/topolo
 import { rightsOf } from '../../shared/topology/rights.ts'
 import type { Topology } from '../../shared/topology/topology.ts'
 import type { HttpHost } from '../host/http-app.ts'
+import type { MqttState } from '../host/mqtt-state.ts'
 import type { Access, ApiUser } from './access.ts'
 import { hasAccess, readsVhost, visibleVhost, visibleVhosts } from './access.ts'
 import { noSuch, notAuthorised, notFound, refusedError } from './api-error.ts'
@@ -65,8 +66,16 @@ export class Api {
   readonly localToken: LocalToken
   readonly loginTokens: LoginTokens
   readonly memory: RequestMemory = new RequestMemory()
+  /** The code of MQTT is loaded when somebody first asks for what it has stored. */
+  readonly loadMqtt: () => Promise<MqttState>
 
-  constructor(host: HttpHost, catalog: Catalog, statistics: Statistics) {
+  constructor(
+    host: HttpHost,
+    catalog: Catalog,
+    statistics: Statistics,
+    loadMqtt: () => Promise<MqttState>,
+  ) {
+    this.loadMqtt = loadMqtt
     this.host = host
     this.catalog = catalog
     this.statistics = statistics

@@ -37,7 +37,7 @@ export const mqtt: Protocol = {
 // The parts that all MQTT connections of a thread share.
 const threads = new WeakMap<GatewayPort, MqttThread>()
 
-function threadOf(
+export function threadOf(
   port: GatewayPort,
   log: Log,
   settings: Readonly<Record<string, unknown>>,

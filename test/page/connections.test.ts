@@ -39,7 +39,7 @@ describePage(
       await page.getByRole('button', { name: 'Close', exact: true }).click()
       await page.getByLabel('Reason').fill('wartet zu lange – bitte prüfen')
       await page.getByRole('button', { name: 'Close the connection' }).click()
-      await page.getByText(`The connection ${name} was closed.`).waitFor()
+      await page.getByText(`The connection ${givenName} was closed.`).waitFor()
       expect((await closed).text).toContain('wartet zu lange – bitte prüfen')
     })
 

@@ -3,6 +3,7 @@
 
 import { expect, it } from 'vitest'
 import { consume } from '../support/clients.ts'
+import { MqttClients } from '../support/mqtt-clients.ts'
 import { describePage } from '../support/page.ts'
 
 const script = '<img src=x onerror="alert(1)"><script>alert(1)</script>'
@@ -28,6 +29,8 @@ function addressesOf(name: string, client: string): (readonly [string, string])[
     'definitions',
     'feature-flags',
     'traces',
+    'mqtt-sessions',
+    'mqtt-retained',
   ]
   return [
     ['', 'overview'],
@@ -36,6 +39,8 @@ function addressesOf(name: string, client: string): (readonly [string, string])[
     [`connections/${client}`, 'connection'],
     [`channels/${client}%20(1)`, 'channel'],
     [`topology?vhost=${name}&exchange=${name}&key=${name}`, 'topology'],
+    [`mqtt-sessions/${name}/${name}`, 'mqtt-session'],
+    [`mqtt-retained/${name}/${name}`, 'mqtt-message'],
     [`users/${name}`, 'user'],
     [`vhosts/${name}`, 'vhost'],
     [`policies/${name}/${name}`, 'policy'],
@@ -43,94 +48,107 @@ function addressesOf(name: string, client: string): (readonly [string, string])[
   ]
 }
 
-describePage('hostile names and payloads', (use) => {
-  it('are only text, wherever they are shown', async () => {
-    const { api, clients } = use()
-    const stem = clients.name('h')
-    const name = longName(stem)
-    expect(Buffer.byteLength(name)).toBe(255)
-    const path = encodeURIComponent(name)
-    const all = { configure: '.*', write: '.*', read: '.*' }
-    await api.put(`/vhosts/${path}`, { description: script, tags: [script] })
-    await api.put(`/users/${path}`, { password: 'secret', tags: [script] })
-    await api.put(`/permissions/${path}/${path}`, all)
-    await api.put(`/permissions/${path}/guest`, all)
-    const definition = { 'dead-letter-exchange': name, 'max-length': 100 }
-    await api.put(`/policies/${path}/${path}`, { pattern: '.*', definition })
-    await api.put(`/traces/${path}/${path}`, { seconds: 600 })
-    await api.put(`/vhost-limits/${path}/max-queues`, { value: 10 })
-    await api.put(`/global-parameters/${path}`, { value: script })
-    // The shovel fails, with the name in its reason.
-    const links = {
-      shovel: {
-        'src-uri': 'amqp://',
-        'src-exchange': name,
-        'dest-uri': 'amqp://',
-        'dest-queue': 'q',
-      },
-      'federation-upstream': { uri: `amqp:///${path}` },
-      'mqtt-bridge': { uri: 'mqtt://127.0.0.1:1', topics: `"${script.replaceAll('"', '')}" in` },
-    }
-    for (const [component, value] of Object.entries(links))
-      await api.put(`/parameters/${component}/${path}/${path}`, { value })
-    const connection = await clients.connect(
-      { vhost: name },
-      { clientProperties: { connection_name: name } },
-    )
-    const channel = await clients.channel(connection)
-    await channel.assertExchange(name, 'topic', { arguments: { [script]: script } })
-    await channel.assertQueue(name, { arguments: { [script]: script } })
-    await channel.bindQueue(name, name, name)
-    const options = { headers: { [script]: script }, messageId: name, type: script }
-    for (const body of [
-      script,
-      Buffer.from('c328a0ff80', 'hex'),
-      Buffer.alloc(10_000_000, '<b>'),
-    ]) {
-      channel.publish(name, name, Buffer.from(body), options)
-    }
-    await channel.prefetch(1)
-    const inbox = await consume(channel, name, { consumerTag: name })
-    await inbox.bodies(1)
-    // So it is among the problems of the overview.
-    await api.put(`/queues/${path}/${path}/pause`)
+describePage(
+  'hostile names and payloads',
+  (use) => {
+    it('are only text, wherever they are shown', async () => {
+      const { api, clients } = use()
+      const stem = clients.name('h')
+      const name = longName(stem)
+      expect(Buffer.byteLength(name)).toBe(255)
+      const path = encodeURIComponent(name)
+      const all = { configure: '.*', write: '.*', read: '.*' }
+      await api.put(`/vhosts/${path}`, { description: script, tags: [script] })
+      await api.put(`/users/${path}`, { password: 'secret', tags: [script] })
+      await api.put(`/permissions/${path}/${path}`, all)
+      await api.put(`/permissions/${path}/guest`, all)
+      const definition = { 'dead-letter-exchange': name, 'max-length': 100 }
+      await api.put(`/policies/${path}/${path}`, { pattern: '.*', definition })
+      await api.put(`/traces/${path}/${path}`, { seconds: 600 })
+      await api.put(`/vhost-limits/${path}/max-queues`, { value: 10 })
+      await api.put(`/global-parameters/${path}`, { value: script })
+      // The shovel fails, with the name in its reason.
+      const links = {
+        shovel: {
+          'src-uri': 'amqp://',
+          'src-exchange': name,
+          'dest-uri': 'amqp://',
+          'dest-queue': 'q',
+        },
+        'federation-upstream': { uri: `amqp:///${path}` },
+        'mqtt-bridge': { uri: 'mqtt://127.0.0.1:1', topics: `"${script.replaceAll('"', '')}" in` },
+      }
+      for (const [component, value] of Object.entries(links))
+        await api.put(`/parameters/${component}/${path}/${path}`, { value })
+      const connection = await clients.connect(
+        { vhost: name },
+        { clientProperties: { connection_name: name } },
+      )
+      const channel = await clients.channel(connection)
+      await channel.assertExchange(name, 'topic', { arguments: { [script]: script } })
+      await channel.assertQueue(name, { arguments: { [script]: script } })
+      await channel.bindQueue(name, name, name)
+      const options = { headers: { [script]: script }, messageId: name, type: script }
+      for (const body of [
+        script,
+        Buffer.from('c328a0ff80', 'hex'),
+        Buffer.alloc(10_000_000, '<b>'),
+      ]) {
+        channel.publish(name, name, Buffer.from(body), options)
+      }
+      await channel.prefetch(1)
+      const inbox = await consume(channel, name, { consumerTag: name })
+      await inbox.bodies(1)
+      const will = { topic: name, payload: Buffer.from(script) }
+      const { client: device } = await new MqttClients(clients.broker).connect({
+        username: `${name}:guest`,
+        clientId: name,
+        will,
+      })
+      await device.subscribeAsync(name)
+      await device.publishAsync(name, script, { qos: 1, retain: true })
+      // So it is among the problems of the overview.
+      await api.put(`/queues/${path}/${path}/pause`)
 
-    const page = await use().open(`queues/${path}/${path}`)
-    await page.getByRole('button', { name: 'Look at messages' }).click()
-    await page.locator('.message').nth(1).waitFor()
-    for (const message of await page.locator('.message summary').all()) await message.click()
-    await page.getByText('the first 16 KiB are shown').waitFor()
-    const check = async (picture: string): Promise<void> => {
-      expect(await page.locator('main img, main script').count(), picture).toBe(0)
-      const reversed = (await page.evaluate<string>('document.body.innerText')).match(/.*\u202E/g)
-      expect.soft(reversed, picture).toBeNull()
-      await use().check(page, `hostile-${picture}`)
-    }
-    await check('queue')
-    await page.getByText('Purge', { exact: true }).click()
-    await page.locator('dialog').waitFor()
-    await check('dialog')
-    const { body: connections } = await api.get(`/vhosts/${path}/connections`)
-    const client = encodeURIComponent(connections[0].name)
-    for (const [address, picture] of addressesOf(path, client)) {
-      await use().go(page, address)
-      const isNamed = !['definitions', 'feature-flags'].includes(address)
-      await page
-        .locator(isNamed ? `main :text("${stem}"):not(option)` : 'main :is(td, form)')
-        .first()
-        .waitFor()
-      await check(picture)
-    }
-    // It would still ask for the trace.
-    await use().leave()
-    await connection.close()
-    await api.delete(`/vhosts/${path}`)
-    await api.delete(`/users/${path}`)
-    await api.delete(`/global-parameters/${path}`)
-  }, 240_000)
+      const page = await use().open(`queues/${path}/${path}`)
+      await page.getByRole('button', { name: 'Look at messages' }).click()
+      await page.locator('.message').nth(1).waitFor()
+      for (const message of await page.locator('.message summary').all()) await message.click()
+      await page.getByText('the first 16 KiB are shown').waitFor()
+      const check = async (picture: string): Promise<void> => {
+        expect(await page.locator('main img, main script').count(), picture).toBe(0)
+        const reversed = (await page.evaluate<string>('document.body.innerText')).match(/.*\u202E/g)
+        expect.soft(reversed, picture).toBeNull()
+        await use().check(page, `hostile-${picture}`)
+      }
+      await check('queue')
+      await page.getByText('Purge', { exact: true }).click()
+      await page.locator('dialog').waitFor()
+      await check('dialog')
+      const { body: connections } = await api.get(`/vhosts/${path}/connections?search=amqp`)
+      const client = encodeURIComponent(connections[0].name)
+      for (const [address, picture] of addressesOf(path, client)) {
+        await use().go(page, address)
+        const isNamed = !['definitions', 'feature-flags'].includes(address)
+        await page
+          .locator(isNamed ? `main :text("${stem}"):not(option)` : 'main :is(td, form)')
+          .first()
+          .waitFor()
+        await check(picture)
+      }
+      // It would still ask for the trace.
+      await use().leave()
+      await device.endAsync()
+      await connection.close()
+      await api.delete(`/vhosts/${path}`)
+      await api.delete(`/users/${path}`)
+      await api.delete(`/global-parameters/${path}`)
+    }, 240_000)
 
-  it('do not lead to another object if they are dots', async () => {
-    const page = await use().open('queues/%2F/.')
-    await page.getByText('Use the command line').first().waitFor()
-  })
-})
+    it('do not lead to another object if they are dots', async () => {
+      const page = await use().open('queues/%2F/.')
+      await page.getByText('Use the command line').first().waitFor()
+    })
+  },
+  { listen: ['http', 'mqtt'] },
+)

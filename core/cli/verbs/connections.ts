@@ -9,13 +9,14 @@ import type { Column } from './listing.ts'
 import { listVerb, sameNames } from './listing.ts'
 import { askedNode } from './overview.ts'
 
-const reason: Argument = { name: 'reason', about: 'is told to the client' }
+const reason: Argument = { name: 'reason', about: 'is told to the client, if its protocol can' }
 
 export const connectionColumns: Readonly<Record<string, Column>> = {
   // RabbitMQ names the Erlang process of a connection here. `close_connection` takes this name.
   pid: 'name',
   ...sameNames(
     'name',
+    'user_provided_name',
     'port',
     'host',
     'peer_port',
@@ -56,7 +57,25 @@ export const connectionVerbs: readonly Verb[] = [
     path: () => '/connections',
     columns: connectionColumns,
     usual: ['user', 'peer_host', 'peer_port', 'state'],
-    examples: ['list_connections name user state'],
+    options: {
+      search: {
+        value: 'text',
+        about: 'only those with this in a name, client id, user or protocol',
+      },
+    },
+    examples: [
+      'list_connections name user state',
+      'list_connections --search billing name user_provided_name',
+    ],
+  }),
+  listVerb({
+    name: 'list_subscriptions',
+    about: 'list the subscriptions of an MQTT or STOMP connection',
+    arguments: [{ name: 'connection', choices: 'connections' }],
+    banner: (_, name) => `Listing subscriptions of connection ${name} ...`,
+    path: (_, name = '') => path`/connections/${name}/subscriptions`,
+    columns: sameNames('name', 'queue', 'qos', 'no_local', 'retain_as_published', 'id', 'ack'),
+    usual: ['name', 'queue', 'qos', 'ack'],
   }),
   listVerb({
     name: 'list_channels',
@@ -91,6 +110,8 @@ export const connectionVerbs: readonly Verb[] = [
     columns: {
       queue_name: 'queue.name',
       channel_pid: 'channel_details.name',
+      connection: 'channel_details.connection_name',
+      user_provided_name: 'channel_details.user_provided_name',
       ...sameNames(
         'consumer_tag',
         'ack_required',

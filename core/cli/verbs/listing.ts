@@ -19,7 +19,7 @@ export interface ListVerb {
   /** The default columns. If undefined, all columns are shown and the user cannot choose. */
   readonly usual?: readonly string[]
   readonly arguments?: readonly Argument[]
-  /** An option `local` keeps only the items of the node that is asked. */
+  /** An option `local` keeps only the items of the node that is asked. One named `search` goes to the API. */
   readonly options?: Options
   readonly examples?: readonly string[]
   /** Decides whether an item is shown. The fields that it needs are in `keepReads`. */
@@ -58,7 +58,9 @@ export function listVerb(list: ListVerb): Verb {
       const at = list.path(call, ...given)
       const isLocal = call.has('local')
       const node = isLocal ? (await call.api.item('/overview'))['node'] : undefined
-      const items = await call.api.list(at + query(list, isLocal ? [...columns, 'node'] : columns))
+      const items = await call.api.list(
+        at + query(list, call, isLocal ? [...columns, 'node'] : columns),
+      )
       const kept = items.filter(
         (item) => (!isLocal || item['node'] === node) && (list.keep?.(item, call) ?? true),
       )
@@ -68,10 +70,12 @@ export function listVerb(list: ListVerb): Verb {
 }
 
 /** Asks only for the fields that are needed, which makes long lists much faster. */
-function query(list: ListVerb, columns: readonly string[]): string {
+function query(list: ListVerb, call: Call, columns: readonly string[]): string {
   if (list.usual === undefined) return ''
   const fields = columns.map((name) => readBy(list.columns[name] ?? name))
-  return `?columns=${[...new Set([...fields, ...(list.keepReads ?? [])])].join(',')}`
+  const search = call.option('search')
+  const searched = search === undefined ? '' : `&search=${encodeURIComponent(search)}`
+  return `?columns=${[...new Set([...fields, ...(list.keepReads ?? [])])].join(',')}${searched}`
 }
 
 function readBy(column: Column): string {

@@ -1,6 +1,7 @@
 // The rows that a change of the key-value store writes. In a cluster, these include its receipt
 // (core/failover/receipts.ts).
 
+import { hash } from 'node:crypto'
 import type { OpOf, Receipt } from '../../../shared/bus/control.ts'
 import { tableKey } from './key-value-key.ts'
 import type { RowBatch } from './row-batch.ts'
@@ -20,12 +21,14 @@ export function collectWrite(
   collectReceipt(receipt, answer, batch)
 }
 
-/** Leaves out the rows that `ifHeads` protects. `find` reads a row of the op's table. */
+/** Leaves out the rows that `ifHeads` or `ifDigests` protects. `find` reads a row of the op's table. */
 export function withoutChangedRows(
   op: OpOf<'keyValueWrite'>,
   find: (key: Uint8Array) => Buffer | null,
 ): OpOf<'keyValueWrite'> {
   const rows = op.rows.filter(([key], index) => {
+    const digest = op.ifDigests?.[index]
+    if (digest !== undefined) return hash('sha256', find(key) ?? '', 'buffer').equals(digest)
     const head = op.ifHeads?.[index]
     return head === undefined || find(key)?.subarray(0, head.length).equals(head)
   })

@@ -16,6 +16,7 @@ export interface SortedRows {
 export interface KeyValueRows {
   readonly rows: (readonly [key: Buffer, value: Buffer])[]
   readonly next: Buffer | null
+  readonly sizes?: readonly number[]
   readonly isTooLarge?: true
   readonly largeKey?: Buffer
 }
@@ -27,6 +28,8 @@ export interface KeyValueRows {
 const stepsMax = 5000
 /** A seek takes about as long as reading this many keys in order. */
 const stepsPerSeek = 6
+/** To get at the head of a value, LMDB may copy all of it. So many bytes take as long as a key. */
+const bytesPerStep = 4096
 
 /** Copies a value only if it has at most `bytesMax` bytes, since thousands of clients may ask for one of megabytes. */
 export function readValue(
@@ -48,7 +51,7 @@ export function scanRows(db: SortedRows, op: OpOf<'keyValueScan'>): KeyValueRows
   return new Scan(db, from, path, start, after !== null, op).run()
 }
 
-type Limits = Pick<OpOf<'keyValueScan'>, 'bytesMax' | 'valueBytesMax'>
+type Limits = Pick<OpOf<'keyValueScan'>, 'bytesMax' | 'valueBytesMax' | 'headBytes'>
 
 /** One part of a scan. */
 class Scan {
@@ -58,6 +61,7 @@ class Scan {
   private readonly end: Buffer
   private readonly limits: Limits
   private readonly rows: (readonly [Buffer, Buffer])[]
+  private readonly sizes: number[] = []
   private from: Buffer
   /** The row at `from` itself has been read. */
   private seen: boolean
@@ -85,6 +89,11 @@ class Scan {
   }
 
   run(): KeyValueRows {
+    const part = this.readPart()
+    return this.limits.headBytes === undefined ? part : { ...part, sizes: this.sizes }
+  }
+
+  private readPart(): KeyValueRows {
     for (;;) {
       const skipTo = this.walk()
       if (skipTo === 'end') return { rows: this.rows, next: null }
@@ -93,6 +102,16 @@ class Scan {
       this.from = skipTo
       this.seen = false
     }
+  }
+
+  private read(key: Buffer): ReturnType<typeof readValue> {
+    const { headBytes, valueBytesMax } = this.limits
+    if (headBytes === undefined) return readValue(this.db, key, valueBytesMax)
+    const view = this.db.getBinaryFast(key)
+    if (view === undefined) return null
+    this.sizes.push(view.length)
+    this.steps += Math.floor(view.length / bytesPerStep)
+    return Buffer.from(view.subarray(0, Math.min(view.length, headBytes)))
   }
 
   private endAtLargeRow(): KeyValueRows {
@@ -128,7 +147,7 @@ class Scan {
         if (skipTo.length > keyBytesMax) skipTo = undefined
         continue
       }
-      const value = readValue(this.db, key, this.limits.valueBytesMax)
+      const value = this.read(key)
       assert(value !== null, 'nothing is written during a scan')
       if (value === 'tooLarge') return value
       this.rows.push([key.subarray(this.prefix.length), value])

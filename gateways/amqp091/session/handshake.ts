@@ -5,7 +5,7 @@
 import type { Answer } from '../../../shared/bus/replies.ts'
 import { encodeUtf8 } from '../../../shared/bytes/utf8.ts'
 import type { PeerError } from '../../../shared/errors.ts'
-import { keepTable } from '../../bus/kept-table.ts'
+import { givenNameIn, keepTable } from '../../bus/kept-table.ts'
 import { offeredMechanisms, readCredentials } from '../../login/sasl.ts'
 import { FRAME_OVERHEAD } from '../codec/constants.ts'
 import type { Method, MethodOf } from '../codec/method.ts'
@@ -159,7 +159,8 @@ export class Handshake {
 
   private onOpen(method: MethodOf<'connection.open'>): void {
     const { client } = this
-    const options = { vhost: method.virtualHost, name: client.host.peer.name }
+    const givenName = givenNameIn(client.properties)
+    const options = { vhost: method.virtualHost, name: client.host.peer.name, givenName }
     client.bus.open(options, ({ error }) => {
       if (!this.owner.wanted) return
       if (error !== undefined) {

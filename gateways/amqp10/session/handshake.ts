@@ -5,7 +5,7 @@
 import { toTable } from '../../../shared/amqp10/fields.ts'
 import { encodeUtf8 } from '../../../shared/bytes/utf8.ts'
 import type { Refusal } from '../../../shared/errors.ts'
-import { keepTable } from '../../bus/kept-table.ts'
+import { givenNameIn, keepTable } from '../../bus/kept-table.ts'
 import { offeredMechanisms, readCredentials } from '../../login/sasl.ts'
 import { FrameType } from '../codec/frame.ts'
 import { HEADER_AMQP, HEADER_SASL } from '../codec/frame-writer.ts'
@@ -160,7 +160,8 @@ export class Handshake {
 
   private enterVhost(vhost: string, open: Composite<'open'>): void {
     const { client, owner } = this
-    const options = { vhost, name: client.host.peer.name, protocol: 'amqp10' } as const
+    const givenName = givenNameIn(client.properties)
+    const options = { vhost, name: client.host.peer.name, givenName, protocol: 'amqp10' } as const
     client.bus.open(options, ({ error }) => {
       if (!owner.wanted) return
       if (error !== undefined) {

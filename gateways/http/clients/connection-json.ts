@@ -5,6 +5,7 @@ import type {
   ChannelCounts,
   ChannelFacts,
   ConnectionFacts,
+  OwnerFacts,
   TlsFacts,
 } from '../../host/client-facts.ts'
 import { tableToJson } from '../arguments.ts'
@@ -22,7 +23,7 @@ export function connectionToJson(
 ): Json {
   const counts = connectionCounts(facts)
   const key = `connection ${facts.name} ${facts.connectedAt}`
-  const ownName = textOf(fieldOf(facts.properties, 'connection_name'))
+  const ownName = textOf(fieldOf(facts.properties, 'connection_name')) ?? facts.givenName
   return {
     name: facts.name,
     ...(ownName === undefined ? {} : { user_provided_name: ownName }),
@@ -46,6 +47,10 @@ export function connectionToJson(
     timeout: facts.heartbeatSeconds,
     client_properties: tableToJson(facts.properties),
     ...(facts.containerId === undefined ? {} : { container_id: facts.containerId }),
+    ...(facts.mqttSession && {
+      mqtt_session: facts.mqttSession.name,
+      is_told_close_reason: !facts.hearsNoReason,
+    }),
     ...withRates(counts, rates.of(key, counts, now), tellHistory),
     recv_cnt: facts.reads,
     send_cnt: facts.writes,
@@ -75,7 +80,7 @@ export function channelToJson(
     vhost: facts.vhost,
     state: facts.state,
     condition: channelCondition(facts),
-    connection_details: connectionDetails(facts.connection),
+    connection_details: connectionDetails(facts),
     prefetch_count: facts.prefetch,
     global_prefetch_count: facts.globalPrefetch,
     consumer_count: facts.consumers,
@@ -113,12 +118,16 @@ export function channelName({
 }
 
 /** The connection of a channel, by its name `host:port -> host:port`. */
-export function connectionDetails(name: string): Json {
+export function connectionDetails({
+  connection: name,
+  givenName,
+}: Pick<OwnerFacts, 'connection' | 'givenName'>): Json {
+  const names = { name, user_provided_name: givenName }
   const peer = name.slice(0, name.indexOf(' '))
   const colon = peer.lastIndexOf(':')
   // A shovel or federation link of this node has no socket.
-  if (colon < 0) return { name, peer_host: '', peer_port: 0 }
-  return { name, peer_host: peer.slice(0, colon), peer_port: Number(peer.slice(colon + 1)) }
+  if (colon < 0) return { ...names, peer_host: '', peer_port: 0 }
+  return { ...names, peer_host: peer.slice(0, colon), peer_port: Number(peer.slice(colon + 1)) }
 }
 
 /** Every field that `messageStats` can have. */

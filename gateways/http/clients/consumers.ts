@@ -61,8 +61,8 @@ function consumerOf(subscription: SubscriptionFacts): ListedConsumer {
 }
 
 export function consumerToJson(api: Api, consumer: ListedConsumer): Json {
-  const { channel, connection, status, user, vhost } = consumer
-  const { name, peer_host, peer_port } = connectionDetails(connection)
+  const { channel, status, user, vhost } = consumer
+  const { name, ...ofConnection } = connectionDetails(consumer)
   return {
     consumer_tag: consumer.tag,
     queue: { name: consumer.queue, vhost },
@@ -72,8 +72,7 @@ export function consumerToJson(api: Api, consumer: ListedConsumer): Json {
       node: nodeName,
       user,
       connection_name: name,
-      peer_host,
-      peer_port,
+      ...ofConnection,
     },
     ack_required: !consumer.noAck,
     exclusive: consumer.exclusive,

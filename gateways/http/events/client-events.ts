@@ -33,7 +33,7 @@ export function clientEventOf(change: ClientChange): ClientEvent {
 function factsOf(change: ClientChange): Json {
   const { connection } = change
   if ('protocol' in change) {
-    return { ...connectionDetails(connection), protocol: change.protocol }
+    return { ...connectionDetails({ connection }), protocol: change.protocol }
   }
   const { channel } = change
   const channelName = channel === undefined ? undefined : `${connection} (${channel})`

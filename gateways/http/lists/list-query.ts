@@ -15,6 +15,8 @@ export interface ListQuery {
   readonly page: Page | undefined
   /** Which names a page is made of; undefined: all. */
   readonly name: Pick<NameMatcher, 'test'> | undefined
+  /** As `name`, but also for whole lists and for the other texts of an item; undefined: all. */
+  readonly search: (Pick<NameMatcher, 'test'> & { readonly text: string }) | undefined
 }
 
 export interface Page {
@@ -29,13 +31,14 @@ const columnsMax = 200
 
 /** Reads the parameters of a URL. Throws an ApiError for those that make no sense. */
 export function readListQuery(query: Readonly<Record<string, unknown>>): ListQuery {
-  const { columns, name, sort } = query
+  const { columns, name, search, sort } = query
   const page = readPage(query)
   return {
     sort: isText(sort) ? sort.split('.') : undefined,
     isReversed: query['sort_reverse'] === 'true',
     columns: isText(columns) ? readColumns(columns) : undefined,
     page,
+    search: isText(search) ? searchFor(search, query['use_regex'] === 'true') : undefined,
     // As RabbitMQ does, whole lists are not searched.
     name:
       isText(name) && page !== undefined
@@ -66,7 +69,12 @@ function readPage(query: Readonly<Record<string, unknown>>): Page | undefined {
   return { number, size }
 }
 
-function matcherOf(name: string, isRegex: boolean): ListQuery['name'] {
+function searchFor(text: string, isRegex: boolean): ListQuery['search'] {
+  const matcher = matcherOf(text, isRegex)
+  return { text, test: (each) => matcher.test(each) }
+}
+
+function matcherOf(name: string, isRegex: boolean): Pick<NameMatcher, 'test'> {
   if (!isRegex) {
     const part = name.toLowerCase()
     return { test: (text) => text.toLowerCase().includes(part) }

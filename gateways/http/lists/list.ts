@@ -14,6 +14,8 @@ export interface ListSource<T> {
   /** In the order that the list has if nobody asks for another. */
   readonly items: readonly T[]
   nameOf(item: T): string
+  /** What `search` looks at, if that is more than the name. The first is what people call the item. */
+  textsOf?(item: T): readonly string[]
   render(item: T): Json
   /** Reads one field without rendering the item; undefined: there is no short way to it. */
   keyOf?(field: string): ((item: T) => unknown) | undefined
@@ -35,9 +37,9 @@ const itemsPerPiece = 50
  * a stream fails with it.
  */
 export function answerList<T>(source: ListSource<T>, query: ListQuery): unknown {
-  const { name, page, sort } = query
+  const { name, page, search, sort } = query
   const isLong = source.items.length > shortList
-  if (isLong && (page === undefined || name !== undefined || sort !== undefined)) {
+  if (isLong && (page === undefined || (name ?? search ?? sort) !== undefined)) {
     return Readable.from(textOf(source, query), { highWaterMark: 1 })
   }
   return wrap(source, query, finish(select(source, query)))
@@ -72,14 +74,32 @@ function rendererOf<T>(source: ListSource<T>, columns: ListQuery['columns']): (i
 /** The items whose names are wanted, in the order that is wanted. */
 function* select<T>(
   source: ListSource<T>,
-  { isReversed, name, sort }: ListQuery,
+  { isReversed, name, search, sort }: ListQuery,
 ): Gradual<readonly T[]> {
-  const matching =
+  const named =
     name === undefined
       ? source.items
       : yield* filterGradually(source.items, (item) => name.test(source.nameOf(item)))
+  const matching = search === undefined ? named : yield* find(source, named, search)
   const sorted = sort === undefined ? matching : yield* sortBy(source, matching, sort)
   return isReversed ? sorted.toReversed() : sorted
+}
+
+/** An item with the very name comes first, or it could be on any page among those that only contain it. */
+function* find<T>(
+  source: ListSource<T>,
+  items: readonly T[],
+  search: NonNullable<ListQuery['search']>,
+): Gradual<readonly T[]> {
+  const wanted = search.text.toLowerCase()
+  const exact: T[] = []
+  const others: T[] = []
+  for (const item of items) {
+    const texts = source.textsOf?.(item) ?? [source.nameOf(item)]
+    if (texts.some(search.test)) (texts[0]?.toLowerCase() === wanted ? exact : others).push(item)
+    yield
+  }
+  return exact.concat(others)
 }
 
 /** The whole list, or the page of it that is wanted. */
@@ -105,9 +125,9 @@ export interface ListPage<T> {
   readonly items: readonly T[]
 }
 
-/** A page of items that have not been rendered. Sorted by name, or in their own order. */
+/** A page of items that have not been rendered. They can be sorted by name, and by what `keyOf` reads. */
 export async function pageOf<T>(
-  source: Pick<ListSource<T>, 'items' | 'nameOf'>,
+  source: Omit<ListSource<T>, 'render'>,
   query: ListQuery,
   page: Page,
 ): Promise<ListPage<T>> {

@@ -5,6 +5,7 @@ import { access } from './chapters/access.ts'
 import { clients } from './chapters/clients.ts'
 import { exchanges } from './chapters/exchanges.ts'
 import { links } from './chapters/links.ts'
+import { mqtt } from './chapters/mqtt.ts'
 import { health, node, session } from './chapters/node.ts'
 import { queues } from './chapters/queues.ts'
 import { settings } from './chapters/settings.ts'
@@ -20,6 +21,7 @@ export const chapters: readonly Chapter[] = [
   links,
   tracing,
   clients,
+  mqtt,
   settings,
   access,
   node,
@@ -147,6 +149,8 @@ const partsOfPaths: Readonly<Record<string, string>> = {
   exchange: 'name of an exchange; `amq.default` is the default exchange',
   connection: 'name of a connection, as in the list of connections',
   channel: 'name of a channel, as in the list of channels',
+  client: 'an MQTT client id',
+  topic: 'an MQTT topic; `/` is written `%2F`',
   key: 'the `properties_key` of a binding',
   unit: '`days`, `weeks`, `months` or `years`',
   protocols: 'names with commas between them',
@@ -172,7 +176,8 @@ const sharedParameters: Readonly<Record<SharedParameter, Readonly<Record<string,
     page: { ...integer, minimum: 1, description: 'one page, and not the whole list' },
     page_size: { ...integer, minimum: 1, maximum: 500, description: '100 by default' },
     name: { ...text, description: 'with `page`: only names that contain this' },
-    use_regex: { ...flag, description: 'whether `name` is a regular expression (RE2)' },
+    search: { ...text, description: 'as `name`, also without `page`; an exact match comes first' },
+    use_regex: { ...flag, description: 'whether `name` or `search` is a regular expression (RE2)' },
   },
   history: {
     lengths_age: { ...integer, description: 'adds what the lengths were in so many seconds' },

@@ -16,13 +16,14 @@ export async function findHeldPublishers(watch: Watch): Promise<Problem[]> {
     ({ connection }) => connection.user,
   )
   return longest.flatMap(({ connection, since }) => {
-    const { heldBy, name, user, vhost } = connection
+    const { givenName, heldBy, name, user, vhost } = connection
     if (heldBy === undefined) return []
     const { code, reason, remedy } = holders[heldBy]
+    const called = givenName === undefined ? name : `'${givenName}'`
     return {
       code,
       severity: 'info',
-      text: `Connection ${name} of user '${user}' publishes faster than ${reason}, and has been held back for ${duration(now - since)}.`,
+      text: `Connection ${called} of user '${user}' publishes faster than ${reason}, and has been held back for ${duration(now - since)}.`,
       object: { type: 'connection', user, vhost, name },
       since,
       remedy: { text: remedy },

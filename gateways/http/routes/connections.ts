@@ -3,12 +3,17 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { ConnectionFacts } from '../../host/client-facts.ts'
 import type { Api } from '../api.ts'
-import { answerDone, paramsOf, queryOf, wholeListFor } from '../api.ts'
-import { badRequest, notFound } from '../api-error.ts'
+import { answerDone, listFor, paramsOf, queryOf, wholeListFor } from '../api.ts'
+import { ApiError, badRequest, notFound } from '../api-error.ts'
 import type { Counts, TellHistory } from '../clients/client-histories.ts'
 import { answerClients } from '../clients/client-page.ts'
 import { connectionCounts, connectionToJson } from '../clients/connection-json.ts'
 import { sessionToJson } from '../clients/session-json.ts'
+import {
+  readSubscriptions,
+  subscriptionName,
+  subscriptionToJson,
+} from '../clients/subscriptions.ts'
 import { checkOwner, shownUser, vhostIn } from '../clients/visibility.ts'
 import type { Json } from '../lists/list.ts'
 import { readSpan } from '../statistics/spans.ts'
@@ -51,7 +56,9 @@ export function addConnectionRoutes(server: FastifyInstance, api: Api): void {
   })
 
   server.delete('/api/connections/:connection', management, async (request, reply) => {
-    await closeConnections(api, request, [await connectionOf(api, request, 'administrator')])
+    const facts = await connectionOf(api, request, 'administrator')
+    checkSameConnection(request, facts)
+    await closeConnections(api, request, [facts])
     return answerDone(reply)
   })
 
@@ -63,6 +70,20 @@ export function addConnectionRoutes(server: FastifyInstance, api: Api): void {
   server.get('/api/connections/:connection/sessions', management, async (request) =>
     listSessions(api, request, await connectionOf(api, request, 'monitoring')),
   )
+
+  server.get('/api/connections/:connection/subscriptions', management, async (request) => {
+    const { name } = await connectionOf(api, request, 'monitoring')
+    const items = await readSubscriptions(api, name)
+    return listFor(request, { items, nameOf: subscriptionName, render: subscriptionToJson })
+  })
+}
+
+/** A name consists of addresses and ports, so a later connection can have it too. */
+function checkSameConnection(request: FastifyRequest, { connectedAt }: ConnectionFacts): void {
+  const meant = queryOf(request)['connected_at']
+  if (meant === undefined || Number(meant) === connectedAt) return
+  const reason = 'That connection has ended, and another one has its name now. Nothing was closed.'
+  throw new ApiError(412, 'precondition_failed', reason)
 }
 
 /** What the connection has counted before, if the request asks for it by `data_rates_age` and `data_rates_incr`. */
@@ -117,9 +138,13 @@ export async function closeConnections(
   request: FastifyRequest,
   connections: readonly ConnectionFacts[],
 ): Promise<void> {
-  const reason = textOfHeader(request, 'x-reason') ?? 'Closed via management plugin'
+  const reason = closeReasonOf(request)
   const names = connections.map(({ name }) => name)
   await api.command({ op: 'closeConnections', names, reason })
+}
+
+export function closeReasonOf(request: FastifyRequest): string {
+  return textOfHeader(request, 'x-reason') ?? 'Closed via management plugin'
 }
 
 /** Node takes each byte of a header for a character, and clients send UTF-8. */

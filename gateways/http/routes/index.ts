@@ -13,6 +13,8 @@ import { addEventRoutes } from './events.ts'
 import { addExchangeRoutes } from './exchanges.ts'
 import { addLinkRoutes } from './links.ts'
 import { addMessageRoutes } from './messages.ts'
+import { addMqttRetainedRoutes } from './mqtt-retained.ts'
+import { addMqttSessionRoutes } from './mqtt-sessions.ts'
 import { addOverviewRoutes } from './overview.ts'
 import { addPasswordRoutes } from './passwords.ts'
 import { addProblemRoutes } from './problems.ts'
@@ -46,6 +48,8 @@ export function addRoutes(server: FastifyInstance, api: Api): void {
   addConnectionRoutes(server, api)
   addChannelRoutes(server, api)
   addStreamClientRoutes(server, api)
+  addMqttSessionRoutes(server, api)
+  addMqttRetainedRoutes(server, api)
   addDefinitionRoutes(server, api)
   addLinkRoutes(server, api)
   addEventRoutes(server, api)

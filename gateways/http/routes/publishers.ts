@@ -27,7 +27,11 @@ export function addPublisherRoutes(server: FastifyInstance, api: Api): void {
     await delay(watchedMs)
     const { items } = await api.command({ op: 'readTrace', ...trace })
     await api.command({ op: 'deleteTrace', ...trace })
-    return renderPublishers(items)
+    const clients = await api.clients.readNames('connection', { vhost: vhost.name })
+    return renderPublishers(
+      items,
+      new Map(clients.map((each) => [each.connection, each.givenName])),
+    )
   })
 }
 
@@ -38,14 +42,18 @@ interface Publisher extends Json {
   readonly messages: number
 }
 
-function renderPublishers(messages: readonly TracedMessage[]): Json {
+function renderPublishers(
+  messages: readonly TracedMessage[],
+  givenNames: ReadonlyMap<string, string | undefined>,
+): Json {
   const found = new Map<string, Publisher>()
   for (const { exchange, steps } of messages) {
     for (const { connection, event, user } of steps) {
       if (event !== 'published' || connection === undefined) continue
       const key = JSON.stringify([connection, exchange])
       const before = found.get(key)?.messages ?? 0
-      found.set(key, { connection, user, exchange, messages: before + 1 })
+      const names = { connection, user_provided_name: givenNames.get(connection) }
+      found.set(key, { ...names, user, exchange, messages: before + 1 })
     }
   }
   const items = [...found.values()].sort((one, other) => other.messages - one.messages)

@@ -10,6 +10,7 @@ import type {
 import type { Api } from '../api.ts'
 import { answerDone, listFor, paramsOf, wholeListFor } from '../api.ts'
 import { notFound } from '../api-error.ts'
+import { searchedTexts } from '../clients/client-page.ts'
 import { connectionDetails, connectionToJson } from '../clients/connection-json.ts'
 import { activityOf } from '../clients/consumers.ts'
 import { checkOwner, inOrder, shownUser, vhostIn } from '../clients/visibility.ts'
@@ -31,6 +32,7 @@ export function addStreamClientRoutes(server: FastifyInstance, api: Api): void {
     return listFor(request, {
       items: inOrder(items, ({ name }) => name),
       nameOf: ({ name }) => name,
+      textsOf: (facts) => searchedTexts(facts.name, facts),
       render: (facts) => connectionToJson(facts, api.rates, api.host.now()),
     })
   }
@@ -130,6 +132,6 @@ function subscriptionToJson(subscription: SubscriptionFacts): Json {
   }
 }
 
-function detailsOf({ connection, user, node = nodeName }: OwnerFacts): Json {
-  return { ...connectionDetails(connection), user, node }
+function detailsOf(owner: OwnerFacts): Json {
+  return { ...connectionDetails(owner), user: owner.user, node: owner.node ?? nodeName }
 }

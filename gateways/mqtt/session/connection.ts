@@ -12,7 +12,7 @@ import type { Refusal } from '../../../shared/errors.ts'
 import { connectionRefusal, deliveryTimedOut } from '../../../shared/errors.ts'
 import { BusConnection, Wait } from '../../bus/bus-connection.ts'
 import type { ConnectionEvents } from '../../bus/bus-host.ts'
-import type { ProtocolFacts } from '../../host/client-facts.ts'
+import type { ClientFilter, ProtocolFacts } from '../../host/client-facts.ts'
 import type { Session, SessionHost } from '../../host/protocol.ts'
 import { PacketType, Reason } from '../codec/constants.ts'
 import { PacketDecoder } from '../codec/decoder.ts'
@@ -279,8 +279,8 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   }
 
   /** For ConnectionEvents. */
-  describe(): ProtocolFacts | undefined {
-    return this.phase === 'open' ? describeClient(this.client, this.keepAliveMs) : undefined
+  describe(filter: ClientFilter): ProtocolFacts | undefined {
+    return this.phase === 'open' ? describeClient(this.client, this.keepAliveMs, filter) : undefined
   }
 
   /** For LoginOwner. */

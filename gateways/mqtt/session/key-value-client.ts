@@ -30,6 +30,13 @@ interface Question {
 type OnWritten = (reply: Replies['keyValueWrite']) => void
 export type StoredRow = readonly [key: Uint8Array, value: Uint8Array]
 
+/** A row with the beginning of its value. */
+export interface RowHead {
+  readonly key: Uint8Array
+  readonly head: Uint8Array
+  readonly size: number
+}
+
 export type RowStore = Pick<KeyValueClient, 'get' | 'write' | 'scanPages'>
 
 export class KeyValueClient {
@@ -114,6 +121,19 @@ export class KeyValueClient {
     this.port.request(registryShard, op, { onReply: () => undefined })
   }
 
+  /** Deletes a row if its value still has this SHA-256. */
+  deleteIfDigest(table: string, key: Uint8Array, digest: Uint8Array, done: () => void): void {
+    const rows: Row[] = [[key, null]]
+    const op = {
+      op: 'keyValueWrite',
+      table,
+      rows,
+      ifDigests: [digest],
+      ...this.quotas.get(table),
+    } as const
+    this.port.request(registryShard, op, { onReply: () => done() })
+  }
+
   /** Reads the value of a row, undefined if there is none. */
   get(table: string, key: Uint8Array, done: (value: Uint8Array | undefined) => void): void {
     const waitingQuestions = this.waitingQuestions.get(table)
@@ -179,6 +199,22 @@ export class KeyValueClient {
       } else if (isTooLarge) this.read<'keyValueScan'>(op, (whole) => done(whole.rows, whole.next))
       else done(rows, next)
     })
+  }
+
+  /** As `scan`, for who needs only the first `headBytes` of values that may have megabytes. */
+  scanHeads(
+    range: Pick<OpOf<'keyValueScan'>, 'table' | 'prefix' | 'after' | 'bytesMax'>,
+    headBytes: number,
+    done: (rows: readonly RowHead[], next: Uint8Array | null) => void,
+  ): void {
+    this.read<'keyValueScan'>(
+      { op: 'keyValueScan', ...range, filter: null, headBytes },
+      ({ next, rows, sizes }) =>
+        done(
+          rows.map(([key, head], i) => ({ key, head, size: sizes?.[i] ?? head.length })),
+          next,
+        ),
+    )
   }
 
   /** Reads all rows whose keys begin with `prefix`, page by page. If `onPage` returns false, nothing more is called. */

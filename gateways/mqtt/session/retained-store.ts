@@ -27,13 +27,15 @@ export interface RetainedMessage {
   /** Properties of MQTT 5, without those that concern only one connection. */
   readonly properties: Buffer
   readonly payload: Buffer
+  /** Where the payload begins in the row. */
+  readonly payloadAt: number
   /** The whole row, as it is on disk. */
   readonly bytes: Uint8Array
 }
 
-const table = 'mqtt.retained'
+export const table = 'mqtt.retained'
 const version = 1
-const headBytes = 12
+export const headBytes = 12
 /** So many clients of a thread may read a large page at a time. Each takes milliseconds, and up to a megabyte. */
 export const turnsMax = 4
 /** A vhost at its limit is logged so often. */
@@ -219,7 +221,7 @@ export class RetainedStore {
       // The store shortens very long topics, so it may find a row whose topic does not match.
       if (message === undefined || (filter !== undefined && !matches(filter, message.topic)))
         return []
-      if (message.expiresAt === 0 || message.expiresAt > now) return [message]
+      if (!hasExpired(value, now)) return [message]
       expired.push({ key: keyOf(vhostId, message.topic), head: value.subarray(0, headBytes) })
       return []
     })
@@ -232,8 +234,14 @@ function nameOf(key: Uint8Array, size: number): string {
   return mapKey(`${size} ${Buffer.from(key).toString('latin1')}`)
 }
 
-function keyOf(vhostId: number, topic: string): Buffer {
+export function keyOf(vhostId: number, topic: string): Buffer {
   return Buffer.from(`${vhostId}\0${topic.replaceAll('/', '\0')}`)
+}
+
+/** The first `headBytes` of a row are enough to tell. */
+export function hasExpired(head: Uint8Array, now: number): boolean {
+  const expiresAt = new DataView(head.buffer, head.byteOffset).getFloat64(2)
+  return expiresAt !== 0 && expiresAt <= now
 }
 
 /** Reads the row of a message. */
@@ -248,6 +256,7 @@ export function readRetained(bytes: Uint8Array): RetainedMessage | undefined {
     expiresAt: value.readDoubleBE(2),
     properties: value.subarray(topicEnd + 4, propsEnd),
     payload: value.subarray(propsEnd),
+    payloadAt: propsEnd,
     bytes,
   }
 }

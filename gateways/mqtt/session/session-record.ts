@@ -72,3 +72,8 @@ export function hasExpired(record: SessionRecord, now: number): boolean {
 
 /** The expiry that means "never" [MQTT 5, 3.1.2.11.2]. */
 export const forEver = 0xffff_ffff
+
+/** Seconds that one can calculate with. */
+export function expiryOf(seconds: number): number {
+  return seconds >= forEver ? Number.POSITIVE_INFINITY : seconds
+}

@@ -73,6 +73,23 @@ export class SessionRows implements InflightStore {
     this.loadAll(filters, (_, value) => readSubscription(value), done)
   }
 
+  /** Stops after the page with which the names have more than `bytesMax` bytes, not counting the last name. */
+  loadFirstSubscriptions(
+    bytesMax: number,
+    done: (subscriptions: readonly Subscription[]) => void,
+  ): void {
+    const found: Subscription[] = []
+    const onPage = (rows: readonly StoredRow[]): boolean => {
+      found.push(...rows.flatMap(([, value]) => readSubscription(value) ?? []))
+      const isEnough =
+        Number.isFinite(bytesMax) &&
+        found.slice(0, -1).reduce((sum, { name }) => sum + name.length, 0) > bytesMax
+      if (isEnough) done(found)
+      return !isEnough
+    }
+    this.store.scanPages(filters, this.prefix, onPage, () => done(found))
+  }
+
   saveSubscription(subscription: Subscription, done: () => void): void {
     const { id, name, noLocal, qos, retainAsPublished, retainHandling } = subscription
     const value = { name, qos, noLocal, retainAsPublished, retainHandling, id }
@@ -192,6 +209,23 @@ export function scanSessions(
       const record = readRecord(value)
       const [vhostId, session] = splitKey(key)
       return record === undefined || session === undefined ? [] : { vhostId, session, record }
+    })
+    done(found, next)
+  })
+}
+
+/** The same for the sessions of one vhost, in pages of the given size. */
+export function scanVhostSessions(
+  store: KeyValueClient,
+  vhostId: number,
+  after: Uint8Array | null,
+  bytesMax: number,
+  done: (records: readonly StoredSession[], next: Uint8Array | null) => void,
+): void {
+  store.scan(sessions, Buffer.from(`${vhostId}\0`), null, after, bytesMax, (rows, next) => {
+    const found = rows.flatMap(([key, value]) => {
+      const record = readRecord(value)
+      return record === undefined ? [] : { vhostId, session: Buffer.from(key).toString(), record }
     })
     done(found, next)
   })

@@ -7,7 +7,7 @@ import { textField } from '../../../shared/message/value.ts'
 import type { BusChannel } from '../../bus/bus-channel.ts'
 import { BusConnection } from '../../bus/bus-connection.ts'
 import { copyOut } from '../../bus/message-output.ts'
-import type { ProtocolFacts } from '../../host/client-facts.ts'
+import type { ClientFilter, ProtocolFacts, SubscriptionRange } from '../../host/client-facts.ts'
 import type { Outbox, SessionHost } from '../../host/protocol.ts'
 import type { HeaderLine } from '../codec/frame-writer.ts'
 import { encodeFrame } from '../codec/frame-writer.ts'
@@ -37,12 +37,16 @@ export class StompClient {
 
   /** The largest heart-beat interval that was agreed upon, in milliseconds. */
   heartBeatMs: number
+  /** Set by who keeps the subscriptions. */
+  describeSubscriptions:
+    | ((range: SubscriptionRange) => ProtocolFacts['subscriptions'])
+    | undefined = undefined
 
   constructor(host: SessionHost, settings: StompSettings, fail: (failure: Failure) => void) {
     this.host = host
     this.bus = new BusConnection(host, {
       onForced: (error) => fail(refusal(error)),
-      describe: () => this.describe(),
+      describe: (filter) => this.describe(filter),
     })
     this.heartBeatMs = 0
     this.publishing = undefined
@@ -92,7 +96,7 @@ export class StompClient {
     this.send('ERROR', headers, failure.body)
   }
 
-  private describe(): ProtocolFacts | undefined {
+  private describe({ subscriptions: range }: ClientFilter): ProtocolFacts | undefined {
     if (this.id === '') return undefined
     const { web } = this.host.peer
     return {
@@ -104,6 +108,7 @@ export class StompClient {
       channelMax: 0,
       frameMax: 0,
       heartbeatSeconds: Math.floor(this.heartBeatMs / 1000),
+      subscriptions: range && this.describeSubscriptions?.(range),
     }
   }
 

@@ -26,6 +26,8 @@ export interface SubscriptionFacts {
   /** For errors, such as `id='1'` or `destination='/queue/q'`. */
   readonly description: string
   readonly destination: Destination
+  /** As the client wrote it. */
+  readonly destinationText: string
   readonly ackMode: AckMode
 }
 

@@ -6,6 +6,7 @@ import { keepNewest } from '../../../shared/keep-newest.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import { EMPTY_TABLE } from '../../../shared/message/value.ts'
 import { registryShard } from '../../../shared/placement.ts'
+import { subscriptionPart } from '../../bus/subscription-part.ts'
 import type { Frame } from '../codec/frame.ts'
 
 import { Header, headerName } from '../codec/header-name.ts'
@@ -75,6 +76,11 @@ export class Subscriptions implements SubscriptionOwner {
     this.declared = new Set()
     this.temporary = new Map()
     this.recent = undefined
+    client.describeSubscriptions = (range) =>
+      subscriptionPart(this.byTag.values(), range, ({ facts, queue }) => {
+        const { ackMode, destinationText: destination, id } = facts
+        return { id, destination, ackMode, queue }
+      })
   }
 
   subscribe(frame: Frame, done: Done): void {
@@ -174,6 +180,7 @@ export class Subscriptions implements SubscriptionOwner {
       name: path,
       description: `id='${path}'`,
       destination: { kind: 'temp-queue', name: id },
+      destinationText: path,
       ackMode: 'auto',
     }
     const declare = {
@@ -221,7 +228,7 @@ export class Subscriptions implements SubscriptionOwner {
     const prefetch = frame.find(Header.prefetchCount) < 0 ? 0 : readPrefetch(frame)
     if (prefetch < 0) return processingError('the prefetch-count is no number up to 65535')
     return {
-      facts: { ...named, id: frame.text(Header.id), destination, ackMode },
+      facts: { ...named, id: frame.text(Header.id), destination, destinationText: text, ackMode },
       declare,
       queue: 'name' in destination ? destination.name : '',
       prefetch,

@@ -3,7 +3,7 @@
 
 import type { Buffer } from 'node:buffer'
 import { textField } from '../../../shared/message/value.ts'
-import { keepTable } from '../../bus/kept-table.ts'
+import { givenNameIn, keepTable } from '../../bus/kept-table.ts'
 import { offeredMechanisms, readCredentials } from '../../login/sasl.ts'
 import { Code, Key, responseBit } from '../codec/commands.ts'
 import type { FieldReader } from '../codec/frame-reader.ts'
@@ -149,7 +149,8 @@ export class Handshake {
   private onOpen(correlation: number, vhost: string): void {
     const { owner, client } = this
     const { bus, host } = client
-    bus.open({ vhost, name: host.peer.name, protocol: 'stream' }, ({ error }) => {
+    const givenName = givenNameIn(client.properties)
+    bus.open({ vhost, name: host.peer.name, givenName, protocol: 'stream' }, ({ error }) => {
       if (error !== undefined) {
         host.log.error(`stream connection ${host.peer.name}: ${error.text}`, {
           code: 'login_refused',

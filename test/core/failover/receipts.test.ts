@@ -1,5 +1,6 @@
 // Changes of the key-value store whose answers were lost with the leader.
 
+import { hash } from 'node:crypto'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -60,6 +61,23 @@ test.each([
   const { run, ask } = await withStore()
   run(write(value))
   run(ask({ op: 'keyValueWrite', table, rows: [[key, null]], ifHeads: [older.subarray(0, 3)] }))
+  expect(run(take)).toEqual({ value: left })
+})
+
+test.each([
+  [older, null],
+  [Buffer.concat([older, older]), Buffer.concat([older, older])],
+])('a row is deleted by its digest only if all of it is the same (%s)', async (value, left) => {
+  const { run, ask } = await withStore()
+  run(write(value))
+  run(
+    ask({
+      op: 'keyValueWrite',
+      table,
+      rows: [[key, null]],
+      ifDigests: [hash('sha256', older, 'buffer')],
+    }),
+  )
   expect(run(take)).toEqual({ value: left })
 })
 

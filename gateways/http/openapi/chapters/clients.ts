@@ -26,7 +26,12 @@ export const clients: Chapter = {
   schemas: {
     Connection: fields({
       name: told(text, 'as `127.0.0.1:50000 -> 127.0.0.1:5672`'),
-      user_provided_name: text,
+      user_provided_name: told(text, 'its `connection_name`, or the client id of MQTT'),
+      mqtt_session: told(text, 'the `client_id` in the list of MQTT sessions'),
+      is_told_close_reason: told(
+        flag,
+        'only of MQTT, whose versions before 5 have no place for one',
+      ),
       protocol: text,
       state: text,
       user: text,
@@ -73,6 +78,15 @@ export const clients: Chapter = {
       messages_unacknowledged: integer,
       message_stats: table,
     }),
+    Subscription: fields({
+      name: told(text, 'the topic filter of MQTT, or the destination of STOMP'),
+      queue: told(orNull(text), 'null if messages go straight to the client'),
+      qos: told(integer, 'only of MQTT, as the next two'),
+      no_local: flag,
+      retain_as_published: flag,
+      id: told(orNull(text), 'only of STOMP, as the next one'),
+      ack: oneOf('auto', 'client', 'client-individual'),
+    }),
     Session: fields({
       channel_number: integer,
       handle_max: integer,
@@ -102,7 +116,10 @@ export const clients: Chapter = {
     }),
   },
   operations: {
-    'GET /connections': lists('Lists connections', named('Connection')),
+    'GET /connections': lists('Lists connections', named('Connection'), {
+      description:
+        '`search` also looks at the name that the client has given, its MQTT client id or container id, its user and its protocol.',
+    }),
     'GET /vhosts/:vhost/connections': lists(
       'Lists the connections to a virtual host',
       named('Connection'),
@@ -116,7 +133,15 @@ export const clients: Chapter = {
       summary: 'Shows a connection',
       answers: { 200: named('Connection') },
     },
-    'DELETE /connections/:connection': does('Closes a connection', closes),
+    'DELETE /connections/:connection': does('Closes a connection', {
+      ...closes,
+      query: { connected_at: told(integer, 'only if it is the connection that began then') },
+      refusals: { 412: 'Another connection has the name now' },
+    }),
+    'GET /connections/:connection/subscriptions': lists(
+      'Lists the subscriptions of an MQTT or STOMP connection',
+      named('Subscription'),
+    ),
     'GET /connections/:connection/channels': lists(
       'Lists the channels of a connection',
       named('Channel'),

@@ -13,6 +13,10 @@ import { LimitsPage } from '../pages/limits/list.tsx'
 import { FederationPage } from '../pages/links/federation.tsx'
 import { MqttBridgesPage } from '../pages/links/mqtt-bridges.tsx'
 import { ShovelsPage } from '../pages/links/shovels.tsx'
+import { RetainedMessagePage } from '../pages/mqtt/retained-message.tsx'
+import { MqttSessionPage } from '../pages/mqtt/session.tsx'
+import { MqttSessionsPage } from '../pages/mqtt/sessions.tsx'
+import { RetainedTopicsPage } from '../pages/mqtt/topics.tsx'
 import { OverviewPage } from '../pages/overview/overview.tsx'
 import { ParametersPage } from '../pages/parameters/list.tsx'
 import { PoliciesPage } from '../pages/policies/list.tsx'
@@ -47,6 +51,10 @@ export const pages: readonly PageRoute[] = [
   { address: 'exchanges/:vhost/:name', Page: ExchangePage },
   { address: 'queues', Page: QueuesPage },
   { address: 'queues/:vhost/:name', Page: QueuePage },
+  { address: 'mqtt-sessions', Page: MqttSessionsPage },
+  { address: 'mqtt-sessions/:vhost/:name', Page: MqttSessionPage },
+  { address: 'mqtt-retained', Page: RetainedTopicsPage },
+  { address: 'mqtt-retained/:vhost/:topic', Page: RetainedMessagePage },
   { address: 'topology', Page: TopologyPage },
   { address: 'users', Page: UsersPage, isOpen: isAdministrator },
   { address: 'users/:name', Page: UserPage, isOpen: isAdministrator },
@@ -94,6 +102,14 @@ export const places: readonly Place[] = [
   { title: 'Exchanges', part: 'exchanges' },
   { title: 'Queues and Streams', part: 'queues' },
   { title: 'Topology', part: 'topology' },
+  {
+    title: 'MQTT',
+    part: '',
+    sections: [
+      { title: 'MQTT Sessions', part: 'mqtt-sessions' },
+      { title: 'Retained Messages', part: 'mqtt-retained' },
+    ],
+  },
   {
     title: 'Admin',
     part: '',

@@ -1,7 +1,8 @@
 // What the command palette finds: pages, and everything that has a name and a page of its own.
 
-import { pathOf, request } from '../api/client.ts'
+import { request } from '../api/client.ts'
 import type { Page } from '../api/types.ts'
+import { clientName } from '../parts/client-link.tsx'
 import { findPage, openPlaces } from './pages.ts'
 import { link } from './router.ts'
 
@@ -11,6 +12,8 @@ export interface Finding {
   readonly name: string
   /** Undefined for what belongs to no virtual host. */
   readonly vhost?: string | undefined
+  /** What else it may have been found by, or tells it from others of its name. */
+  readonly about?: string | undefined
   readonly address: string
 }
 
@@ -19,12 +22,28 @@ interface Source {
   /** The list of the API, and the first part of the address. */
   readonly list: string
   readonly hasVhost: boolean
+  /** The list of the API, if it has another path. */
+  readonly path?: string
+  /** The fields that are shown, if they are more than `name` and `vhost`. */
+  readonly columns?: string
 }
 
 const sources: readonly Source[] = [
   { kind: 'Queue', list: 'queues', hasVhost: true },
   { kind: 'Exchange', list: 'exchanges', hasVhost: true },
-  { kind: 'Connection', list: 'connections', hasVhost: false },
+  {
+    kind: 'Connection',
+    list: 'connections',
+    hasVhost: false,
+    columns: 'name,user_provided_name,protocol,user',
+  },
+  {
+    kind: 'MQTT session',
+    list: 'mqtt-sessions',
+    hasVhost: true,
+    path: 'mqtt/sessions',
+    columns: 'client_id,vhost',
+  },
   { kind: 'User', list: 'users', hasVhost: false },
   { kind: 'Virtual host', list: 'vhosts', hasVhost: false },
 ]
@@ -33,8 +52,13 @@ const sources: readonly Source[] = [
 const findingsMax = 6
 
 interface Named {
-  readonly name: string
+  readonly name?: string
+  readonly client_id?: string
   readonly vhost?: string
+  /** These are told of connections. */
+  readonly user_provided_name?: string
+  readonly protocol?: string
+  readonly user?: string
 }
 
 /** The pages whose title has that text in it. */
@@ -49,36 +73,34 @@ export function findPlaces(text: string): Finding[] {
     }))
 }
 
-/** What has that text in its name. Kinds that the user may not see are left out. */
-export async function findObjects(text: string, signal: AbortSignal): Promise<Finding[]> {
-  if (text === '') return []
-  const found = await Promise.all(sources.map((source) => findIn(source, text, signal)))
-  return found.flat()
+/** The pages and objects that have that text, exact names first. Kinds that the user may not see are left out. */
+export async function findAll(text: string, signal?: AbortSignal): Promise<Finding[]> {
+  const asked = text === '' ? [] : sources
+  const found = await Promise.all(asked.map((source) => findIn(source, text, signal)))
+  const rankOf = ({ name }: Finding): number =>
+    name === text ? 0 : name.toLowerCase() === text.toLowerCase() ? 1 : 2
+  return [...findPlaces(text), ...found.flat()].sort((one, other) => rankOf(one) - rankOf(other))
 }
 
-async function findIn(source: Source, text: string, signal: AbortSignal): Promise<Finding[]> {
-  const { hasVhost, kind, list } = source
+async function findIn(source: Source, text: string, signal?: AbortSignal): Promise<Finding[]> {
+  const { columns = 'name,vhost', hasVhost, kind, list, path = list } = source
   // There is no page to go to, or the user may not open it.
   if (findPage(hasVhost ? [list, 'vhost', 'name'] : [list, 'name']) === undefined) return []
   const query = new URLSearchParams({
-    name: text,
+    search: text,
     page: '1',
     page_size: String(findingsMax),
-    columns: 'name,vhost',
-    sort: 'name',
+    columns,
   })
   try {
-    const { items } = await request<Page<Named>>(
-      'GET',
-      `${pathOf(list)}?${query}`,
-      undefined,
-      signal,
-    )
+    const { items } = await request<Page<Named>>('GET', `${path}?${query}`, undefined, signal)
     return items
+      .map((item) => ({ ...item, name: item.name ?? item.client_id ?? '' }))
       .filter(({ name }) => name !== '')
-      .map(({ name, vhost }) => ({
+      .map(({ name, protocol, user, user_provided_name: givenName, vhost }) => ({
         kind,
-        name,
+        name: givenName || name,
+        about: protocol && `${protocol} by ${user} from ${clientName(name)}`,
         vhost: hasVhost ? vhost : undefined,
         address: hasVhost ? link(list, vhost ?? '/', name) : link(list, name),
       }))

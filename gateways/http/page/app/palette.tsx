@@ -3,11 +3,11 @@
 
 import { signal } from '@preact/signals'
 import type { VNode } from 'preact'
-import { useEffect, useId, useState } from 'preact/hooks'
+import { useEffect, useId, useRef, useState } from 'preact/hooks'
 import { Dialog } from '../parts/dialog.tsx'
-import { Name } from '../parts/name.tsx'
+import { Name, visible } from '../parts/name.tsx'
 import type { Finding } from './palette-sources.ts'
-import { findObjects, findPlaces } from './palette-sources.ts'
+import { findAll, findPlaces } from './palette-sources.ts'
 import { go } from './router.ts'
 
 const isOpen = signal(false)
@@ -49,23 +49,36 @@ export function Palette(): VNode | null {
 function Search(): VNode {
   const id = useId()
   const [text, setText] = useState('')
-  const [chosen, setChosen] = useState(0)
-  const findings = useFindings(text)
+  // By its address, since answers that come late change the order.
+  const [picked, pick] = useState<string>()
+  const { findings, isComplete } = useFindings(text)
+  const chosen = Math.max(
+    0,
+    findings.findIndex(({ address }) => address === picked),
+  )
+  const field = useRef<HTMLInputElement>(null)
   const open = (finding: Finding | undefined): void => {
     if (finding === undefined) return
     isOpen.value = false
     go(finding.address)
   }
+  /** A quick Enter means the best match for what was typed, which the broker may not have told yet. */
+  const enter = async (): Promise<void> => {
+    if (isComplete || picked !== undefined) return open(findings[chosen])
+    const [best] = await findAll(text)
+    if (field.current?.value.trim() === text) open(best)
+  }
   const press = (event: KeyboardEvent): void => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
-    if (event.key === 'Enter') open(findings[chosen])
+    if (event.key === 'Enter') void enter()
     if (step === undefined || findings.length === 0) return
     event.preventDefault()
-    setChosen((chosen + step + findings.length) % findings.length)
+    pick(findings.at((chosen + step) % findings.length)?.address)
   }
   return (
     <div class="palette">
       <input
+        ref={field}
         type="search"
         list={undefined}
         // biome-ignore lint/a11y/noRedundantRoles: without a list of the browser, it has another role.
@@ -79,7 +92,7 @@ function Search(): VNode {
         onKeyDown={press}
         onInput={(event) => {
           setText(event.currentTarget.value.trim())
-          setChosen(0)
+          pick(undefined)
         }}
       />
       <div role="listbox" id={`${id}-found`} aria-label="Found">
@@ -91,11 +104,12 @@ function Search(): VNode {
             role="option"
             aria-selected={index === chosen}
             onClick={() => open(finding)}
-            onPointerMove={() => setChosen(index)}
+            onPointerMove={() => pick(finding.address)}
           >
             <Name text={finding.name} />
             <span class="quiet">
               {finding.kind}
+              {finding.about !== undefined && `, ${visible(finding.about)}`}
               {finding.vhost !== undefined && (
                 <>
                   {' in '}
@@ -106,19 +120,21 @@ function Search(): VNode {
           </div>
         ))}
       </div>
-      {findings.length === 0 && <p class="quiet">Nothing has “{text}” in its name.</p>}
+      {findings.length === 0 && (
+        <p class="quiet">{isComplete ? `Nothing has “${text}” in its name.` : 'Searching…'}</p>
+      )}
     </div>
   )
 }
 
-/** Pages at once, and names as soon as the broker has found them. */
-function useFindings(text: string): readonly Finding[] {
-  const [objects, setObjects] = useState<readonly Finding[]>([])
+/** Pages at once, and names as soon as the broker has found them. Never what was found for another text. */
+function useFindings(text: string): { findings: readonly Finding[]; isComplete: boolean } {
+  const [found, setFound] = useState<{ text: string; findings: readonly Finding[] }>()
   useEffect(() => {
     const search = new AbortController()
     const timer = setTimeout(() => {
-      void findObjects(text, search.signal).then((found) => {
-        if (!search.signal.aborted) setObjects(found)
+      void findAll(text, search.signal).then((findings) => {
+        if (!search.signal.aborted) setFound({ text, findings })
       })
     }, typingMs)
     return () => {
@@ -126,5 +142,6 @@ function useFindings(text: string): readonly Finding[] {
       search.abort()
     }
   }, [text])
-  return [...findPlaces(text), ...objects]
+  const isComplete = found?.text === text
+  return { findings: isComplete ? found.findings : findPlaces(text), isComplete }
 }

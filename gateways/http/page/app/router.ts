@@ -54,7 +54,8 @@ addEventListener('hashchange', () => {
 })
 
 /** The tab is named after the page, so that several can be told apart. */
-effect(() => {
-  const { parts } = route.value
-  document.title = [parts.at(-1) ?? 'Overview', 'Warren'].join(' · ')
-})
+export function nameTab(name: string): void {
+  document.title = `${name} · Warren`
+}
+
+effect(() => nameTab(route.value.parts.at(-1) ?? 'Overview'))

@@ -31,14 +31,19 @@ export function sortBy<T>({ field, isNumber = false }: Column<T>): void {
 }
 
 /** The path of one page of a list; the first one is 1. */
-export function pagePath<T>(path: string, columns: readonly Column<T>[], page: number): string {
+export function pagePath<T>(
+  path: string,
+  columns: readonly Column<T>[],
+  page: number,
+  filterName: 'name' | 'search',
+): string {
   const { filter, isRegex, isReversed, sort } = listQuery()
   const fields = new Set(columns.flatMap(({ field, needs = [] }) => [field, ...needs]))
   const query = new URLSearchParams({
     page: String(page),
     page_size: String(pageSize),
     columns: [...fields].join(','),
-    ...(filter === '' ? {} : { name: filter, use_regex: String(isRegex) }),
+    ...(filter === '' ? {} : { [filterName]: filter, use_regex: String(isRegex) }),
     ...(sort === '' ? {} : { sort }),
     ...(isReversed ? { sort_reverse: 'true' } : {}),
   })

@@ -3,6 +3,7 @@
 
 import type { ComponentChildren, VNode } from 'preact'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
+import type { Live } from '../api/live.ts'
 import { useLive } from '../api/live.ts'
 import type { Page } from '../api/types.ts'
 import { choose } from '../app/router.ts'
@@ -12,13 +13,17 @@ import { listQuery, pagePath, pageSize } from './list-query.ts'
 import { ListTools } from './list-tools.tsx'
 import { EmptyState, ErrorNotice } from './notice.tsx'
 import { useRowWindow } from './row-window.ts'
-import { HeadCell } from './table.tsx'
+import { fittedStyle, HeadCell, Widths } from './table.tsx'
 
 interface Props<T> {
   /** What the rows are, in the plural: `queues`. */
   readonly noun: string
   /** The path of the API. It has to give pages. */
   readonly path: string
+  /** Further parameters, as `&open=a`. When they change, the rows stay until the new ones are there. */
+  readonly parameters?: string
+  /** What the API's `search` looks at. Without it, the filter is for names. */
+  readonly searchedBy?: string
   readonly columns: readonly Column<T>[]
   keyOf(item: T): string
   /** What is shown while there are none. */
@@ -28,15 +33,18 @@ interface Props<T> {
 /** As in the styles. */
 const rowHeight = 34
 
-export function ListTable<T>({ columns, empty, keyOf, noun, path }: Props<T>): VNode {
+export function ListTable<T>(props: Props<T>): VNode {
+  const { columns, empty, keyOf, noun, parameters = '', path, searchedBy } = props
   const { shown, toggle } = useColumns(noun, columns)
   const { from, scroller, setScroller, to } = useRowWindow(rowHeight)
   const page = Math.floor(from / pageSize) + 1
   const lastPage = Math.floor(to / pageSize) + 1
-  const first = useLive<Page<T>>(pagePath(path, shown, page))
+  const pathOfPage = (number: number): string =>
+    pagePath(path, shown, number, searchedBy === undefined ? 'name' : 'search')
+  const first = usePage<T>(pathOfPage(page), parameters)
   const total = first.data?.filtered_count
   const hasNext = lastPage > page && total !== undefined && total > page * pageSize
-  const second = useLive<Page<T>>(hasNext ? pagePath(path, shown, page + 1) : undefined)
+  const second = usePage<T>(hasNext ? pathOfPage(page + 1) : undefined, parameters)
   const latest = useRef<{ path: string; total: number }>({ path, total: 0 })
   if (total !== undefined) latest.current = { path, total }
   const rowCount = total ?? (latest.current.path === path ? latest.current.total : 0)
@@ -54,15 +62,18 @@ export function ListTable<T>({ columns, empty, keyOf, noun, path }: Props<T>): V
   }
   return (
     <div class="list">
-      <ListTools noun={noun} page={first.data} columns={columns} shown={shown} toggle={toggle} />
+      <ListTools
+        noun={noun}
+        searchedBy={searchedBy}
+        page={first.data}
+        columns={columns}
+        shown={shown}
+        toggle={toggle}
+      />
       <ErrorNotice error={isBeyond ? undefined : first.error} />
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it is scrolled by the keyboard. */}
       <section class="scroller" ref={setScroller} tabIndex={0} aria-label={noun}>
-        <table
-          class="rows"
-          aria-rowcount={rowCount + 1}
-          style={{ minWidth: `${shown.reduce((sum, { width }) => sum + width, 0)}px` }}
-        >
+        <table class="rows" aria-rowcount={rowCount + 1} style={fittedStyle(shown)}>
           <Widths columns={shown} />
           <thead>
             <tr>
@@ -85,14 +96,12 @@ export function ListTable<T>({ columns, empty, keyOf, noun, path }: Props<T>): V
   )
 }
 
-function Widths<T>({ columns }: { readonly columns: readonly Column<T>[] }): VNode {
-  return (
-    <colgroup>
-      {columns.map(({ title, width }, index) => (
-        <col key={title} style={index === 0 ? {} : { width: `${width}px` }} />
-      ))}
-    </colgroup>
-  )
+function usePage<T>(path: string | undefined, parameters: string): Live<Page<T>> {
+  const { data, error } = useLive<Page<T>>(path && path + parameters)
+  const latest = useRef({ path, data })
+  if (data !== undefined || latest.current.path !== path || error !== undefined)
+    latest.current = { path, data }
+  return { data: latest.current.data, error }
 }
 
 /** Stands for rows that are not drawn. */

@@ -11,6 +11,7 @@ import { count } from './numbers.ts'
 
 interface Props<T> {
   readonly noun: string
+  readonly searchedBy?: string | undefined
   readonly page: Page<T> | undefined
   readonly columns: readonly Column<T>[]
   readonly shown: readonly Column<T>[]
@@ -20,7 +21,14 @@ interface Props<T> {
 /** Until somebody has typed on. */
 const typingMs = 200
 
-export function ListTools<T>({ columns, noun, page, shown, toggle }: Props<T>): VNode {
+export function ListTools<T>({
+  columns,
+  noun,
+  page,
+  searchedBy = 'name',
+  shown,
+  toggle,
+}: Props<T>): VNode {
   const { filter, isRegex } = listQuery()
   const timer = useRef(0)
   const input = useRef<HTMLInputElement>(null)
@@ -38,8 +46,8 @@ export function ListTools<T>({ columns, noun, page, shown, toggle }: Props<T>): 
           ref={input}
           type="search"
           class="filter"
-          aria-label={`Filter ${noun} by name`}
-          placeholder="Filter by name"
+          aria-label={`Filter ${noun} by ${searchedBy}`}
+          placeholder={`Filter by ${searchedBy}`}
           defaultValue={filter}
           spellcheck={false}
           onInput={({ currentTarget }) => {

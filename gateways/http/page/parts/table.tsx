@@ -10,14 +10,17 @@ interface Props<T> {
   readonly label: string
   readonly items: readonly T[]
   readonly columns: readonly Column<T>[]
+  /** The columns have their widths, and longer texts are cut: for tables that would be wider than the page. */
+  readonly isFitted?: boolean
   keyOf(item: T): string
 }
 
-export function Table<T>({ columns, items, keyOf, label }: Props<T>): VNode {
+export function Table<T>({ columns, isFitted = false, items, keyOf, label }: Props<T>): VNode {
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: it is scrolled by the keyboard.
     <section class="scroller" tabIndex={0} aria-label={label}>
-      <table class="rows short">
+      <table class="rows short" style={isFitted ? fittedStyle(columns) : {}}>
+        {isFitted && <Widths columns={columns} />}
         <thead>
           <tr>
             {columns.map((column) => (
@@ -38,6 +41,23 @@ export function Table<T>({ columns, items, keyOf, label }: Props<T>): VNode {
         </tbody>
       </table>
     </section>
+  )
+}
+
+export function fittedStyle<T>(columns: readonly Column<T>[]): Record<string, string> {
+  return {
+    tableLayout: 'fixed',
+    minWidth: `${columns.reduce((sum, { width }) => sum + width, 0)}px`,
+  }
+}
+
+export function Widths<T>({ columns }: { readonly columns: readonly Column<T>[] }): VNode {
+  return (
+    <colgroup>
+      {columns.map(({ title, width }, index) => (
+        <col key={title} style={index === 0 ? {} : { width: `${width}px` }} />
+      ))}
+    </colgroup>
   )
 }
 

@@ -7,6 +7,7 @@ import { useLiveRates } from '../../api/live-rates.ts'
 import type { Channel, Consumer } from '../../api/types.ts'
 import type { PageProps } from '../../app/page-props.ts'
 import { link } from '../../app/router.ts'
+import { ClientLink, clientName } from '../../parts/client-link.tsx'
 import type { Column } from '../../parts/columns.ts'
 import { LiveChart } from '../../parts/live-chart.tsx'
 import { Name } from '../../parts/name.tsx'
@@ -29,17 +30,17 @@ export function ChannelPage({ names }: PageProps): VNode | null {
     )
   }
   if (channel === undefined) return <ErrorNotice error={error} />
-  const connection = channel.connection_details.name
+  const { name: connection, user_provided_name: givenName } = channel.connection_details
   return (
     <>
       <PageHeader
-        title={<Name text={name} />}
+        title={<Name text={givenName === undefined ? name : clientName(name, givenName)} />}
         beside={
           <>
             <ChannelState channel={channel} />
             <span class="quiet">
               channel {channel.number} of{' '}
-              <a href={link('connections', connection)}>its connection</a>, by{' '}
+              <ClientLink to="connections" name={connection} givenName={givenName} />, by{' '}
               <Name text={channel.user} /> in <Name text={channel.vhost} />
             </span>
           </>
@@ -129,7 +130,9 @@ const columns: readonly Column<Consumer>[] = [
       </a>
     ),
   },
-  ...consumerColumns.filter(({ field }) => !field.startsWith('channel_details.')),
+  ...consumerColumns
+    .filter(({ field }) => !field.startsWith('channel_details.'))
+    .map((column) => (column.field === 'consumer_tag' ? { ...column, width: 200 } : column)),
 ]
 
 function ChannelConsumers({ consumers }: { readonly consumers: readonly Consumer[] }): VNode {
@@ -142,6 +145,7 @@ function ChannelConsumers({ consumers }: { readonly consumers: readonly Consumer
           label="Consumers"
           items={consumers}
           columns={columns}
+          isFitted
           keyOf={(consumer) => consumer.consumer_tag}
         />
       )}

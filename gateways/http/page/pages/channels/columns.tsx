@@ -12,7 +12,11 @@ export const channelColumns: readonly Column<Channel>[] = [
     field: 'name',
     title: 'Channel',
     width: 190,
-    show: ({ name }) => <ClientLink to="channels" name={name} />,
+    needs: ['connection_details.user_provided_name'],
+    // The list has no `connection_details` for a client that has given no name.
+    show: ({ connection_details: connection, name }) => (
+      <ClientLink to="channels" name={name} givenName={connection?.user_provided_name} />
+    ),
   },
   { field: 'vhost', title: 'Virtual host', width: 120, show: ({ vhost }) => <Name text={vhost} /> },
   { field: 'user', title: 'User', width: 100, show: ({ user }) => <Name text={user} /> },

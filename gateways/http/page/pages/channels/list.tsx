@@ -15,6 +15,7 @@ export function ChannelsPage(): VNode {
       <PageHeader title="Channels" />
       <ListTable
         noun="channels"
+        searchedBy="name or user"
         path={clientListPath('channels')}
         columns={channelColumns.filter(({ field }) => field !== 'vhost' || hasVhosts)}
         keyOf={({ name }) => name}

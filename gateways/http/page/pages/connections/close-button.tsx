@@ -1,4 +1,4 @@
-// Closes a connection. The client is told why.
+// Closes a connection. The client is told why, if its protocol can.
 
 import type { VNode } from 'preact'
 import { may } from '../../api/access.ts'
@@ -16,24 +16,42 @@ interface Props {
 }
 
 export function CloseButton({ connection, path }: Props): VNode | null {
-  const { name, user } = connection
+  const { connected_at: connectedAt, name, user, user_provided_name: called = name } = connection
+  const isTold = connection.is_told_close_reason ?? true
   // Users may close their own.
   if (user !== session.value?.user.name && !may('administrator')) return null
   const close = async (fields: FormData): Promise<void> => {
     const reason = textIn(fields, 'reason')
-    await remove(path, reason === '' ? {} : { 'x-reason': headerOf(reason) })
-    say(`The connection ${name} was closed.`)
+    await remove(
+      `${path}?connected_at=${connectedAt}`,
+      reason === '' ? {} : { 'x-reason': headerOf(reason) },
+    )
+    say(`The connection ${called} was closed.`)
     go(link('connections'))
   }
   return (
-    <DialogButton label="Close" title="Close this connection?" tone="bad">
+    <DialogButton label="Close" title={`Close the connection ${called}?`} tone="bad">
       {() => (
         <Form verb="Close the connection" tone="bad" act={close}>
           <p>
             Messages that the client has not acknowledged go back to their queues. Most clients
             connect again by themselves.
           </p>
-          <TextField label="Reason" name="reason" hint="The client is told it, and may log it." />
+          {connection.mqtt_session !== undefined && (
+            <p>
+              If the client has a will, that is published. A session that ends with its connection
+              loses its messages.
+            </p>
+          )}
+          <TextField
+            label="Reason"
+            name="reason"
+            hint={
+              isTold
+                ? 'The client is told it, and may log it.'
+                : 'For the broker’s log. This client cannot be told a reason.'
+            }
+          />
         </Form>
       )}
     </DialogButton>

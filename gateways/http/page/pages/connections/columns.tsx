@@ -2,7 +2,7 @@
 
 import type { Connection } from '../../api/types.ts'
 import { Badge } from '../../parts/badge.tsx'
-import { ClientLink } from '../../parts/client-link.tsx'
+import { ClientLink, clientName } from '../../parts/client-link.tsx'
 import type { Column } from '../../parts/columns.ts'
 import { Name } from '../../parts/name.tsx'
 import { byteRate, count, duration } from '../../parts/numbers.ts'
@@ -10,17 +10,15 @@ import { ConnectionState } from './state.tsx'
 
 export const connectionColumns: readonly Column<Connection>[] = [
   {
-    field: 'name',
+    field: 'user_provided_name',
     title: 'Name',
     width: 170,
-    show: ({ name }) => <ClientLink to="connections" name={name} />,
+    needs: ['name'],
+    show: ({ name, user_provided_name: givenName }) => (
+      <ClientLink to="connections" name={name} givenName={givenName} />
+    ),
   },
-  {
-    field: 'user_provided_name',
-    title: 'Client',
-    width: 150,
-    show: ({ user_provided_name: name }) => name !== undefined && <Name text={name} />,
-  },
+  { field: 'name', title: 'Address', width: 150, show: ({ name }) => clientName(name) },
   { field: 'vhost', title: 'Virtual host', width: 120, show: ({ vhost }) => <Name text={vhost} /> },
   { field: 'user', title: 'User', width: 100, show: ({ user }) => <Name text={user} /> },
   {

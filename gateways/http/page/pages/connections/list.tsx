@@ -15,6 +15,7 @@ export function ConnectionsPage(): VNode {
       <PageHeader title="Connections" />
       <ListTable
         noun="connections"
+        searchedBy="name, client id, user or protocol"
         path={clientListPath('connections')}
         columns={connectionColumns.filter(({ field }) => field !== 'vhost' || hasVhosts)}
         keyOf={({ name }) => name}

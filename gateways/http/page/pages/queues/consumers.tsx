@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact'
 import type { Consumer, Queue } from '../../api/types.ts'
+import { link } from '../../app/router.ts'
 import type { Tone } from '../../parts/badge.tsx'
 import { Badge } from '../../parts/badge.tsx'
 import { ClientLink } from '../../parts/client-link.tsx'
@@ -22,13 +23,38 @@ export const consumerColumns: readonly Column<Consumer>[] = [
   {
     field: 'consumer_tag',
     title: 'Consumer tag',
-    width: 200,
+    width: 100,
     show: (consumer) => <Name text={consumer.consumer_tag} />,
+  },
+  {
+    field: 'channel_details.connection_name',
+    title: 'Connection',
+    width: 140,
+    show: ({ channel_details: { connection_name: name, user_provided_name: givenName } }) => (
+      <ClientLink to="connections" name={name} givenName={givenName} />
+    ),
+  },
+  {
+    field: 'channel_details.name',
+    title: 'Channel',
+    width: 78,
+    show: ({ channel_details: { name, number } }) =>
+      name !== '' && (
+        <a href={link('channels', name)} title={name}>
+          {number}
+        </a>
+      ),
+  },
+  {
+    field: 'channel_details.user',
+    title: 'User',
+    width: 76,
+    show: ({ channel_details: channel }) => <Name text={channel.user} />,
   },
   {
     field: 'activity_status',
     title: 'State',
-    width: 110,
+    width: 124,
     show: ({ activity_status: status }) => {
       const [tone, text] = statuses[status] ?? ['plain', status]
       return <Badge tone={tone}>{text}</Badge>
@@ -37,49 +63,36 @@ export const consumerColumns: readonly Column<Consumer>[] = [
   {
     field: 'prefetch_count',
     title: 'Prefetch',
-    width: 90,
+    width: 84,
     isNumber: true,
     show: ({ prefetch_count: prefetch }) => (prefetch === 0 ? 'no limit' : count(prefetch)),
   },
   {
     field: 'messages_unacknowledged',
     title: 'Unacked',
-    width: 90,
+    width: 84,
     isNumber: true,
     show: (consumer) => count(consumer.messages_unacknowledged),
   },
   {
     field: 'message_stats.deliver_details.rate',
     title: 'Deliver',
-    width: 90,
+    width: 76,
     isNumber: true,
     show: (consumer) => rate(consumer.message_stats.deliver_details.rate),
   },
   {
     field: 'message_stats.settle_details.rate',
     title: 'Ack / reject',
-    width: 90,
+    width: 104,
     isNumber: true,
     show: (consumer) => rate(consumer.message_stats.settle_details.rate),
   },
   {
     field: 'ack_required',
     title: 'Acks',
-    width: 90,
-    show: (consumer) => (consumer.ack_required ? 'by the consumer' : 'automatic'),
-  },
-  {
-    field: 'channel_details.user',
-    title: 'User',
-    width: 100,
-    show: ({ channel_details: channel }) => <Name text={channel.user} />,
-  },
-  {
-    field: 'channel_details.name',
-    title: 'Channel',
-    width: 200,
-    show: ({ channel_details: { name } }) =>
-      name === '' ? '' : <ClientLink to="channels" name={name} />,
+    width: 94,
+    show: (consumer) => (consumer.ack_required ? 'manual' : 'automatic'),
   },
 ]
 
@@ -94,7 +107,10 @@ export function QueueConsumers({ queue }: { readonly queue: Queue }): VNode {
           label="Consumers"
           items={consumers}
           columns={consumerColumns}
-          keyOf={(consumer) => `${consumer.channel_details.name} ${consumer.consumer_tag}`}
+          isFitted
+          keyOf={({ channel_details: channel, consumer_tag: tag }) =>
+            `${channel.connection_name} ${channel.number} ${tag}`
+          }
         />
       )}
     </Section>

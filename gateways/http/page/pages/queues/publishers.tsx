@@ -16,6 +16,7 @@ import { Table } from '../../parts/table.tsx'
 
 interface Publisher {
   readonly connection: string
+  readonly user_provided_name?: string
   readonly user: string
   readonly exchange: string
   readonly messages: number
@@ -69,7 +70,9 @@ function columnsFor(messages: number, incoming: number): readonly Column<Publish
       field: 'connection',
       title: 'Connection',
       width: 260,
-      show: ({ connection }) => <ClientLink to="connections" name={connection} />,
+      show: ({ connection, user_provided_name: givenName }) => (
+        <ClientLink to="connections" name={connection} givenName={givenName} />
+      ),
     },
     { field: 'user', title: 'User', width: 120, show: ({ user }) => <Name text={user} /> },
     {
