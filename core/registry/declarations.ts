@@ -509,8 +509,8 @@ export class Declarations {
       return
     }
     const op = { peer: 'queueStats', queue: queue.id, ...(seal && { seal }) } as const
-    this.context.peers.ask(peer, op, (reply) =>
-      onStats({ messages: reply.messages ?? 0, consumers: reply.consumers ?? 0 }),
+    this.context.peers.ask(peer, op, ({ messages = 0, consumers = 0, change }) =>
+      onStats({ messages, consumers, change }),
     )
   }
 }

@@ -101,7 +101,7 @@ describePage('queues on the management page', (use) => {
     await page.getByRole('button', { name: 'Purge' }).click()
     await page.getByText('1 ready message will be lost').waitFor()
     await page.getByRole('dialog').getByRole('button', { name: 'Purge' }).click()
-    await page.getByText(`${name} was purged.`).waitFor()
+    await page.getByText(`${name} was purged of 1 message.`).waitFor()
     await page.getByRole('button', { name: 'Delete' }).click()
     await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
     await page.getByRole('heading', { name: 'Queues and Streams' }).waitFor()

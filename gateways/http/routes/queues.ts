@@ -9,11 +9,12 @@ import { answerDone, answerPut, bodyOf, listFor, paramsOf, queryOf } from '../ap
 import { badRequest, noSuch, notFound } from '../api-error.ts'
 import { argumentsOf, tableToJson } from '../arguments.ts'
 import { bindingsTo, inBindingOrder, listOfBindings } from '../bindings/binding-list.ts'
-import { booleanOf, requireFields, shortTextOf } from '../body-fields.ts'
+import { booleanOf, requireFields, shortTextOf, textOf } from '../body-fields.ts'
 import { consumerDetails } from '../clients/consumers.ts'
 import { leaderOf, replicasOf, rolesOf } from '../cluster.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
+import { markedStatus } from '../messages/marks.ts'
 import { nodeName } from '../node-name.ts'
 import { effectiveSettings } from '../queue-settings.ts'
 import { queueNumber } from '../statistics/message-stats.ts'
@@ -118,13 +119,17 @@ function addQueueDeclarations(server: FastifyInstance, api: Api): void {
 
   server.delete('/api/queues/:vhost/:queue', management, (request, reply) =>
     api.inVhost(request, async (session) => {
-      const { name } = queueOf(api, request)
+      const { name, vhost } = queueOf(api, request)
       const query = queryOf(request)
+      const mark = textOf(query['mark'], 'mark')
+      const withLater = booleanOf(query['with-later'], false)
+      if (mark !== undefined) await markedStatus(api, { vhost: vhost.name, queue: name })
       await session.ask<'queueDelete'>({
         op: 'queueDelete',
         queue: name,
         ifUnused: query['if-unused'] === 'true',
         ifEmpty: query['if-empty'] === 'true',
+        ...(mark !== undefined && { ifMarked: { mark, withLater } }),
       })
       return answerDone(reply)
     }),

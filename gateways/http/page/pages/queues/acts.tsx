@@ -1,74 +1,90 @@
 // What one can do to a queue as a whole.
 
 import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
 import { change, remove } from '../../api/live.ts'
 import type { Queue } from '../../api/types.ts'
 import { go, link } from '../../app/router.ts'
-import { ConfirmButton } from '../../parts/dialog.tsx'
+import { ConfirmForm, DialogButton } from '../../parts/dialog.tsx'
 import { FollowLink } from '../../parts/follow-link.tsx'
 import { useAct } from '../../parts/form.tsx'
 import { Name } from '../../parts/name.tsx'
 import { ErrorNotice, say } from '../../parts/notice.tsx'
 import { counted } from '../../parts/numbers.ts'
+import { departures } from './browsing.ts'
+import { nameToType, useCounts } from './counts.ts'
 
 interface Props {
   readonly queue: Queue
   readonly path: string
 }
 
-/** From so many messages on, the name has to be typed before they are lost. */
-const typedFrom = 1000
-
 export function QueueActs({ path, queue }: Props): VNode {
-  const {
-    consumers,
-    messages = 0,
-    messages_ready: ready = 0,
-    name,
-    permissions,
-    type,
-    vhost,
-  } = queue
-  const removeQueue = async (): Promise<void> => {
-    await remove(path)
-    say(`${name} was deleted.`)
-    go(link('queues'))
-  }
-  const purge = async (): Promise<void> => {
-    await change('DELETE', `${path}/contents`)
-    say(`${name} was purged.`)
-  }
+  const { name, permissions, type, vhost } = queue
   return (
     <>
       <FollowLink kind="queue" vhost={vhost} name={name} />
       {type !== 'stream' && permissions?.configure && <PauseButton path={path} queue={queue} />}
       {type !== 'stream' && permissions?.read && (
-        <ConfirmButton
-          verb="Purge"
-          question={`Purge ${name}?`}
-          typed={ready >= typedFrom ? name : undefined}
-          act={purge}
-        >
-          <p>
-            {counted(ready, 'ready message')} will be lost. Those that consumers hold stay with
-            them.
-          </p>
-        </ConfirmButton>
+        <DialogButton label="Purge" title={`Purge ${name}?`} tone="bad">
+          {(close) => <PurgeForm path={path} queue={queue} close={close} />}
+        </DialogButton>
       )}
       {permissions?.configure && (
-        <ConfirmButton
-          verb="Delete"
-          question={`Delete ${name} with ${counted(messages, 'message')}?`}
-          typed={messages >= typedFrom ? name : undefined}
-          act={removeQueue}
-        >
-          <p>
-            The queue <Name text={name} />, its messages and its bindings will be lost.
-            {consumers > 0 && ` ${counted(consumers, 'consumer')} will be cancelled.`}
-          </p>
-        </ConfirmButton>
+        <DialogButton label="Delete" title={`Delete ${name}?`} tone="bad">
+          {() => <DeleteForm path={path} queue={queue} />}
+        </DialogButton>
       )}
     </>
+  )
+}
+
+function PurgeForm({ close, path, queue: { name } }: Props & { close(): void }): VNode {
+  const { counts, error, guard } = useCounts(path)
+  if (counts === undefined) return <ErrorNotice error={error} />
+  const { mark, messages_ready: ready } = counts
+  const purge = async (): Promise<void> => {
+    const { messages } = await change<{ readonly messages: number }>(
+      'DELETE',
+      `${path}/contents?mark=${mark}`,
+    )
+    say(`${name} was purged of ${counted(messages, 'message')}.`)
+    departures.value++
+    close()
+  }
+  return (
+    <ConfirmForm verb="Purge" typed={nameToType(name, ready)} act={() => guard(purge)}>
+      <p>
+        {counted(ready, 'ready message')} will be lost. Those that consumers hold stay, and so do
+        those that come from now on.
+      </p>
+    </ConfirmForm>
+  )
+}
+
+function DeleteForm({ path, queue: { name } }: Props): VNode {
+  const { counts, error, guard } = useCounts(path)
+  const [withLater, setWithLater] = useState(false)
+  if (counts === undefined) return <ErrorNotice error={error} />
+  const { consumers, mark } = counts
+  const messages = counts.messages_ready + counts.messages_unacknowledged
+  const removeQueue = async (): Promise<void> => {
+    await remove(`${path}?mark=${mark}&with-later=${withLater}`)
+    say(`${name} was deleted.`)
+    go(link('queues'))
+  }
+  return (
+    <ConfirmForm verb="Delete" typed={nameToType(name, messages)} act={() => guard(removeQueue)}>
+      <p>
+        The queue <Name text={name} />, its {counted(messages, 'message')} and its bindings will be
+        lost.
+        {consumers > 0 && ` ${counted(consumers, 'consumer')} will be cancelled.`}
+      </p>
+      <label class="check">
+        <input type="checkbox" checked={withLater} onChange={() => setWithLater(!withLater)} />
+        Also if further messages come until then
+      </label>
+    </ConfirmForm>
   )
 }
 
