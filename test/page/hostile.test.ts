@@ -88,7 +88,9 @@ describePage(
       await channel.assertExchange(name, 'topic', { arguments: { [script]: script } })
       await channel.assertQueue(name, { arguments: { [script]: script } })
       await channel.bindQueue(name, name, name)
-      const options = { headers: { [script]: script }, messageId: name, type: script }
+      const death = { queue: name, exchange: name, 'routing-keys': [name], count: 1, time: 1 }
+    const headers = { [script]: script, 'x-death': [{ ...death, reason: 'expired' }] }
+    const options = { headers, messageId: name, type: script }
       for (const body of [
         script,
         Buffer.from('c328a0ff80', 'hex'),
