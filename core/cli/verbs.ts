@@ -6,6 +6,7 @@ import { memberVerbs } from './verbs/cluster.ts'
 import { connectionVerbs } from './verbs/connections.ts'
 import { contextVerbs } from './verbs/contexts.ts'
 import { definitionVerbs } from './verbs/definitions.ts'
+import { delayedMessageVerbs } from './verbs/delayed-messages.ts'
 import { exchangeVerbs } from './verbs/exchanges.ts'
 import { healthVerbs } from './verbs/health.ts'
 import { linkVerbs } from './verbs/links.ts'
@@ -26,6 +27,7 @@ import { securityVerbs } from './verbs/security.ts'
 import { shellVerbs } from './verbs/shell.ts'
 import { shortStatus } from './verbs/status.ts'
 import { streamClientVerbs } from './verbs/stream-clients.ts'
+import { streamVerbs } from './verbs/streams.ts'
 import { tail } from './verbs/tail.ts'
 import { top } from './verbs/top.ts'
 import { trace } from './verbs/trace.ts'
@@ -41,6 +43,8 @@ export interface VerbGroup {
 /** The verbs of rabbitmqctl and of rabbitmq-diagnostics, -queues, -streams and -upgrade. Each of them has them all. */
 const forOperators: readonly VerbGroup[] = [
   { title: 'Queues', verbs: [...queueVerbs, ...queueControlVerbs, ...replicaVerbs] },
+  { title: 'Streams', verbs: streamVerbs },
+  { title: 'Delayed messages', verbs: delayedMessageVerbs },
   { title: 'Exchanges and bindings', verbs: [...exchangeVerbs, ...routingVerbs] },
   { title: 'Clients', verbs: [...connectionVerbs, ...streamClientVerbs] },
   { title: 'MQTT', verbs: mqttVerbs },

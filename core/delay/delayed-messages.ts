@@ -13,13 +13,17 @@ import type { Arena } from '../../shared/bus/arena.ts'
 import { EntryFlag } from '../../shared/bus/wire.ts'
 import { viewOf } from '../../shared/bytes/view.ts'
 import { Writer } from '../../shared/bytes/writer.ts'
+import { AliveSet } from '../log/alive-set.ts'
 import type { BacklogOwner, Log, QueueLog } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { MessageTarget } from '../queue/queue.ts'
 import type { ShardClock } from '../time/clock.ts'
 import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
 import { delayMsMax, delayOf, withServedDelay } from './delay-header.ts'
+import type { DuePlace } from './due-heap.ts'
 import { DueHeap } from './due-heap.ts'
+import type { EarlyListener } from './early-releases.ts'
+import { EarlyReleases } from './early-releases.ts'
 import { RetryPace } from './retry-pace.ts'
 
 /** The part of an entry before its body (EntryHead of core/message/entry-copier.ts). */
@@ -57,7 +61,7 @@ export interface DelayContext {
 }
 
 /** Size of the time in front of a delayed entry. */
-export const dueBytes = 8
+const dueBytes = 8
 /** Messages are read back from disk so many milliseconds before they are due. */
 const leadMs = 5000
 /** The most messages that one pass over the disk brings back. */
@@ -93,6 +97,7 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
   woken: boolean
   /** All messages are due at once, because the exchange does not delay any more. */
   hurried: boolean
+  readonly early: EarlyReleases = new EarlyReleases()
   private readonly context: DelayContext
   private readonly log: QueueLog | undefined
   /** Its values are the sizes of the messages. */
@@ -228,20 +233,30 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
     this.arm()
   }
 
+  /** Takes back a message that was taken before its time, which is `due`. */
+  putBack(row: number, position: number, due: number): void {
+    const at = this.hurried ? Math.min(due, this.context.clock.now) : due
+    this.heap.push(at, position, this.context.messages.entrySize(row))
+    this.keep(row, position)
+    this.retryTimes.set(position, at)
+    this.arm()
+  }
+
   /**
-   * Logs and postpones a copy of a message that was taken, for one queue alone. `words` are the entry words
-   * of `row`. False if there is no memory for it.
+   * Keeps a copy of a message that was taken, for one queue alone: until `due`, or else it is postponed. `words` are
+   * the entry words of `row`. False if there is no memory for it.
    */
-  keepCopy(row: number, words: Int32Array, queue: number): boolean {
+  keepCopy(row: number, words: Int32Array, queue: number, due?: number): boolean {
     const { arena, copies, log, messages } = this.context
-    if (this.log === undefined || !copies.copy(words, 0)) return false
+    if (!copies.copy(words, 0)) return false
     const copy = messages.add(copies.words, 0, messages.flags[row] as number)
     copies.close()
     const view = arena.slabView(messages.slab[copy] as number)
     view.setFloat64(messages.at[copy] as number, -queue, true)
     const position = this.next++
-    log.enqueue(this.log, position, copy, 0)
-    this.postpone(copy, position, 0)
+    if (this.log !== undefined && this.isLogged(copy)) log.enqueue(this.log, position, copy, 0)
+    if (due === undefined) this.postpone(copy, position, 0)
+    else this.putBack(copy, position, due)
     return true
   }
 
@@ -249,6 +264,15 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
   queueOf(row: number): number | undefined {
     const time = this.storedTimeOf(row)
     return time < 0 ? -time : undefined
+  }
+
+  /** Writes the entry words of a message to `words`, without the time in front of it. False if it is damaged. */
+  writeEntry(row: number, words: Int32Array): boolean {
+    this.context.messages.writeEntry(row, words, 0)
+    words[1] = (words[1] as number) + dueBytes
+    words[2] = (words[2] as number) - dueBytes
+    // Earlier builds could store the id of a deduplicated message in place of this one.
+    return (words[2] as number) >= 0
   }
 
   isLogged(row: number): boolean {
@@ -319,6 +343,7 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
     if (this.gone.has(position) || this.heap.indexOf(position) < 0) return false
     const row = this.rows.get(position)
     this.gone.add(position)
+    this.early.end(position)
     if (row === undefined) {
       if (this.log !== undefined) this.context.log.settle(this.log, position, 1)
       return true
@@ -328,27 +353,46 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
     return true
   }
 
-  /** Makes the message at `position` due now. False if there is none. */
-  deliverNow(position: number): boolean {
+  /** Makes the message at `position` due now. False if there is none, and `listener` is not called then. */
+  deliverNow(position: number, listener: EarlyListener): boolean {
     const i = this.gone.has(position) ? -1 : this.heap.indexOf(position)
     if (i < 0) return false
+    this.early.add(position, this.heap.dueAt(i), listener)
     this.heap.hurry(i)
     this.context.wake(this)
     return true
   }
 
-  /**
-   * Visits the `count` messages that are due first. `due` is a monotonic time; `row` is -1 if the
-   * message is on disk only.
-   */
-  soonest(count: number, onMessage: (position: number, due: number, row: number) => void): void {
-    let left = count
-    for (const i of this.heap.inOrder()) {
-      const position = this.heap.positionAt(i)
+  /** The messages in the order in which they are due. `due` is a monotonic time; `row` is -1 if one is on disk only. */
+  *inOrder(after?: DuePlace): Generator<DuePlace & { size: number; row: number }> {
+    const { heap } = this
+    for (const i of heap.inOrder(after)) {
+      const position = heap.positionAt(i)
       if (this.gone.has(position)) continue
-      if (left-- <= 0) return
-      onMessage(position, this.heap.dueAt(i), this.rows.get(position) ?? -1)
+      const row = this.rows.get(position) ?? -1
+      yield { due: heap.dueAt(i), position, size: heap.valueAt(i), row }
     }
+  }
+
+  /** Shows messages that are on disk only, and leaves them there. A row is valid only during the call of `onRow`. */
+  readSome(
+    positions: readonly number[],
+    onRow: (row: number, position: number) => void,
+    onEnd: () => void,
+  ): void {
+    if (this.log === undefined) return onEnd()
+    const wanted = new AliveSet()
+    for (const position of positions.toSorted((a, b) => a - b)) wanted.add(position)
+    const readOn = this.context.log.readSome(this.log, wanted, {
+      loadSome: (row, position) => {
+        wanted.remove(position)
+        onRow(row, position)
+        this.context.messages.release(row)
+      },
+      someEnd: (exhausted) =>
+        exhausted || wanted.count === 0 || this.deleted ? onEnd() : readOn(),
+    })
+    readOn()
   }
 
   /** TimerOwner: messages are due, or have to be read back soon. */
@@ -367,6 +411,7 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
     if (this.log !== undefined) this.context.log.deleteQueue(this.log)
     for (const row of this.rows.values()) this.context.messages.release(row)
     this.rows.clear()
+    this.early.endAll()
   }
 
   /** BacklogOwner: after a restart, a delayed message is in memory again. */
@@ -483,6 +528,7 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
       if (position === came || log === undefined || !context.log.isAlive(log, position)) continue
       lost++
       this.gone.add(position)
+      this.early.end(position)
       context.log.settle(log, position, 1)
     }
     this.wanted = new Float64Array(0)

@@ -3,6 +3,11 @@
 
 const firstCapacity = 64
 
+export interface DuePlace {
+  readonly due: number
+  readonly position: number
+}
+
 export class DueHeap {
   size: number
   private dues: Float64Array
@@ -74,11 +79,15 @@ export class DueHeap {
     for (let i = 0; i < this.size; i++) this.dues[i] = this.dueAt(i) - ms
   }
 
-  /** The indices of all entries, in the order in which they are due. The heap must not change meanwhile. */
-  *inOrder(): Generator<number> {
+  /** The indices of all entries, or of those behind `after`, in the order in which they are due. The heap must not change meanwhile. */
+  *inOrder(after?: DuePlace): Generator<number> {
     const candidates = new DueHeap()
     const offer = (i: number): void => {
-      if (i < this.size) candidates.push(this.dueAt(i), this.positionAt(i), i)
+      if (i >= this.size) return
+      if (after === undefined || this.isBehind(i, after))
+        return candidates.push(this.dueAt(i), this.positionAt(i), i)
+      offer(2 * i + 1)
+      offer(2 * i + 2)
     }
     offer(0)
     while (candidates.size > 0) {
@@ -88,6 +97,10 @@ export class DueHeap {
       offer(2 * i + 1)
       offer(2 * i + 2)
     }
+  }
+
+  private isBehind(i: number, { due, position }: DuePlace): boolean {
+    return this.dueAt(i) > due || (this.dueAt(i) === due && this.positionAt(i) > position)
   }
 
   private isBefore(i: number, j: number): boolean {

@@ -3,6 +3,8 @@
 //
 // A message that no queue has taken is routed again later. If some have taken it, it is replaced by a copy for
 // each of the others. Once those copies are on disk, a restart sends it only to the queues that lack it.
+//
+// A message that an operator has sent before its time is not given up by that: it waits until its time again.
 
 import { EntryFlag, entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
@@ -27,11 +29,15 @@ export class Release implements Origin {
   readonly messages: DelayedMessages
   readonly row: number
   readonly position: number
-  /** Undefined if the message is not on disk. */
+  /** The time that the message had, if an operator has sent it before that. */
+  readonly earlyDue: number | undefined
+  /** Undefined if the message cannot be kept, since it is due and not on disk. */
   readonly reached: Set<number> | undefined
   to: Destinations | undefined = undefined
   /** A deduplicating exchange on its route has dropped it. */
   isDuplicate: boolean = false
+  /** Deduplicating exchanges are asked about it. */
+  isJudged: boolean = false
   steps: number = 0
 
   /** It is about the message that `messages.due` has returned. */
@@ -40,7 +46,9 @@ export class Release implements Origin {
     this.messages = messages
     this.row = messages.dueRow()
     this.position = position
-    this.reached = messages.isLogged(this.row) ? new Set() : undefined
+    this.earlyDue = messages.early.dueOf(position)
+    const mayStay = this.earlyDue !== undefined || messages.isLogged(this.row)
+    this.reached = mayStay ? new Set() : undefined
   }
 
   onRouted(to: Destinations, steps: number, isDuplicate = false): void {
@@ -74,14 +82,23 @@ export class DelayedRefusals {
 
   /** No queue has refused the message, but there may have been none. */
   end(release: Release): void {
-    const { messages, position, reached, row, to } = release
-    const isUnroutable = to?.local.length === 0 && to.remote.length === 0 && !release.isDuplicate
-    if (isUnroutable && (reached?.size ?? 0) === 0) this.drop(release, 'unroutable')
+    const { earlyDue, isDuplicate, messages, position, reached, row, to } = release
+    const isNowhere = to?.local.length === 0 && to.remote.length === 0 && (reached?.size ?? 0) === 0
+    // An exchange that has let it pass would drop it as a duplicate the next time.
+    if (isNowhere && earlyDue !== undefined && !release.isJudged && !messages.deleted) {
+      messages.putBack(row, position, earlyDue)
+      return messages.early.end(position, { outcome: 'unroutable' })
+    }
+    if (isNowhere && !isDuplicate) this.drop(release, 'unroutable')
     messages.end(row, position)
+    if (earlyDue === undefined) return
+    const outcome = !isNowhere ? 'delivered' : isDuplicate ? 'duplicate' : 'dropped'
+    messages.early.end(position, { outcome })
   }
 
   add(release: Release): void {
     const { exchange, messages, position, reached, row, steps, to } = release
+    if (release.earlyDue !== undefined) return this.addEarly(release, release.earlyDue)
     this.state.counters.onRefusedWhenDue(exchange.id)
     if (reached === undefined || to === undefined) {
       if (to === undefined || !this.passOnRefused(idsOf(to))) this.drop(release, 'dropped')
@@ -99,6 +116,29 @@ export class DelayedRefusals {
     else this.uncopied.set(release, awaited)
   }
 
+  private addEarly(release: Release, due: number): void {
+    const { messages, position, reached, row, to } = release
+    const refusers = (to === undefined ? [] : idsOf(to))
+      .filter((id) => reached?.has(id) !== true)
+      .flatMap((id) => this.state.topology.queuesById.get(id) ?? [])
+    const kept = refusers.filter(({ settings }) => !deadLettersRefused(settings))
+    const passed = refusers.filter(({ settings }) => deadLettersRefused(settings))
+    const taken = reached?.size ?? 0
+    if (taken + passed.length === 0) messages.putBack(row, position, due)
+    else if (kept.length === 0) messages.end(row, position)
+    else
+      this.uncopied.set(
+        release,
+        kept.map(({ id }) => id),
+      )
+    messages.early.end(position, {
+      outcome: 'refused',
+      taken,
+      keptFor: kept.map(({ name }) => name),
+      deadLetteredBy: passed.map(({ name }) => name),
+    })
+  }
+
   /** A message whose route takes too long to find counts as refused, since its bindings may change. */
   addCostly(release: Release): void {
     this.report(release, 'costly')
@@ -111,14 +151,14 @@ export class DelayedRefusals {
     const { dispatcher, state, words } = this
     let steps = 0
     for (const [release, queues] of this.uncopied) {
-      const { exchange, messages, position, row } = release
+      const { earlyDue, exchange, messages, position, row } = release
       const to = newDestinations()
       addDelaying(state, to, exchange)
       state.messages.writeEntry(row, words, 0)
       while (queues.length > 0 && !messages.deleted) {
         if (steps >= stepsMax || !dispatcher.hasRoom(to, words, EntryFlag.persistent, 1))
           return steps
-        if (!messages.keepCopy(row, words, queues.at(-1) as number)) return steps
+        if (!messages.keepCopy(row, words, queues.at(-1) as number, earlyDue)) return steps
         queues.pop()
         steps += stepsPerCopy + Math.floor(state.messages.entrySize(row) / bodyBytesPerStep)
       }

@@ -6,7 +6,7 @@ import { EntryFlag, entryWords, extentsMax } from '../../shared/bus/wire.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
 import { isStored } from '../../shared/topology/records.ts'
 import type { DelayContext } from '../delay/delayed-messages.ts'
-import { DelayedMessages, dueBytes } from '../delay/delayed-messages.ts'
+import { DelayedMessages } from '../delay/delayed-messages.ts'
 import { EntryCopier } from '../message/entry-copier.ts'
 import { publishFlagsOf } from '../message/publish-flags.ts'
 import type { Route } from '../routing/router.ts'
@@ -170,12 +170,10 @@ export class DelayedReleases {
   private release(release: Release): Attempt {
     const { state, words } = this
     const { messages, row } = release
-    // Earlier builds could store the id of a deduplicated message in place of this one.
-    if ((state.messages.exchangeAndKeySize[row] as number) < dueBytes) {
+    if (!messages.writeEntry(row, words)) {
       messages.dropDamaged()
       return 'handled'
     }
-    this.read(row)
     const moved = (state.messages.flags[row] as number) & EntryFlag.moved
     const flags = publishFlagsOf(state.messages, row) | moved
     const queue = messages.queueOf(row)
@@ -217,6 +215,7 @@ export class DelayedReleases {
     facts.look(bytes, extraAt + extraSize, words[4] as number)
     state.router.routeReleased(release.exchange, bytes, at, extraAt, extraSize, facts, route)
     const to = this.deduplicated.destinationsOf(route, release)
+    release.isJudged = route.deduplicatedBy.length > 0
     release.onRouted(to, route.steps)
     return route.isTooCostly ? undefined : to
   }
@@ -228,15 +227,5 @@ export class DelayedReleases {
     if (queue?.vhost === release.exchange.vhost) addQueue(this.state, to, queue)
     release.onRouted(to, 0)
     return to
-  }
-
-  /**
-   * Writes the entry words of a delayed message to `words`, without the due time in front of it.
-   */
-  private read(row: number): void {
-    const { words } = this
-    this.state.messages.writeEntry(row, words, 0)
-    words[1] = (words[1] as number) + dueBytes
-    words[2] = (words[2] as number) - dueBytes
   }
 }

@@ -93,9 +93,7 @@ function holds(condition: QueueCondition, queue: QueueStatus): boolean {
 export function purgeAll({ state }: EmbeddedNode): void {
   for (const queue of state.queues.loaded.values()) if (queue instanceof MessageQueue) queue.purge()
   for (const delayed of state.delayed.values()) {
-    const positions: number[] = []
-    delayed.soonest(delayed.count(), (position) => positions.push(position))
-    for (const position of positions) delayed.cancel(position)
+    for (const { position } of [...delayed.inOrder()]) delayed.cancel(position)
   }
 }
 

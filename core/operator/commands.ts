@@ -17,6 +17,7 @@ import type { Queue } from '../queue/queue.ts'
 import type { Declarations, RegistryAnswer } from '../registry/declarations.ts'
 import type { ShardRequests } from '../state/shard-requests.ts'
 import type { ShardState } from '../state/shard-state.ts'
+import { StreamQueue } from '../stream/stream-queue.ts'
 import { declareIfMissing, deleteIfThere } from '../topology/operator-declarations.ts'
 import { badRequest, noExchange, noQueue, noSuch } from '../topology/refusals.ts'
 import { decides } from '../topology/registry.ts'
@@ -30,7 +31,13 @@ import type {
   TraceCommandName,
 } from '../topology/registry-op.ts'
 import { closeConnections, listConsumers, queueConsumers } from './client-commands.ts'
-import { cancelDelayed, deliverDelayed, listDelayed } from './delay-commands.ts'
+import {
+  cancelDelayed,
+  deliverDelayed,
+  joinDelayed,
+  listDelayed,
+  listRetries,
+} from './delay-commands.ts'
 import {
   cancelRedrive,
   deleteMessages,
@@ -43,6 +50,8 @@ import { peekQueue, queueStatus } from './queue-commands.ts'
 import { tailQueue } from './queue-tail.ts'
 import type { Redrives } from './redrive.ts'
 import { findFullQueues, listDependants, ownersOf, tryRoute } from './routes/route-commands.ts'
+import { resetOffset, streamOffsets } from './stream-offsets.ts'
+import { peekStream } from './stream-peek.ts'
 import { deleteTrace, joinTraces, listTraces, readTrace, startTrace } from './trace-commands.ts'
 
 export interface CommandContext {
@@ -174,12 +183,15 @@ const shardCommands: { readonly [K in CommandName]?: ShardCommand<K> } = {
     },
   ),
   listConsumers: onShard(({ shard }) => shard, listConsumers),
-  listDelayed: onExchange(listDelayed, (one, other) => ({
-    count: one.count + other.count,
-    items: [...one.items, ...other.items],
-  })),
-  cancelDelayed: onExchange(cancelDelayed, addDone),
-  deliverDelayed: onExchange(deliverDelayed, addDone),
+  peekStream: onStream(peekStream),
+  streamOffsets: onStream((_state, stream, command, done) => done(streamOffsets(stream, command))),
+  resetOffset: onStream(resetOffset),
+  listRetries: onQueue(({ state }, queue, _record, command, done) =>
+    listRetries(state, queue, command, done),
+  ),
+  listDelayed: onExchange(listDelayed, joinDelayed),
+  cancelDelayed: onExchange(cancelDelayed, whicheverDone),
+  deliverDelayed: onExchange(deliverDelayed, whicheverDone),
   findFullQueues: {
     shardsFor: ownersOf,
     run: ({ state }, command, done) => done(findFullQueues(state, command)),
@@ -204,8 +216,8 @@ function shardCommand<K extends CommandName>(name: K): ShardCommand<K> | undefin
   return Object.hasOwn(shardCommands, name) ? shardCommands[name] : undefined
 }
 
-function addDone(one: { readonly done: number }, other: { readonly done: number }): typeof one {
-  return { done: one.done + other.done }
+function whicheverDone<T extends { readonly done: number }>(one: T, other: T): T {
+  return one.done > 0 ? one : other
 }
 
 /** Asks one shard after the other, and stops at the first refusal. */
@@ -258,6 +270,16 @@ function onQueue<K extends QueueCommandName>(
   }
 }
 
+function onStream<K extends QueueCommandName>(
+  act: (state: ShardState, stream: StreamQueue, command: CommandOf<K>, done: Done<K>) => void,
+): ShardCommand<K> {
+  return onQueue(({ state }, queue, { name }, command, done) =>
+    queue instanceof StreamQueue
+      ? act(state, queue, command, done)
+      : done({ error: badRequest(`queue '${name}' is not a stream`) }),
+  )
+}
+
 /** For commands that one shard carries out alone. */
 function onShard<K extends CommandName>(
   shardOf: (command: CommandOf<K>) => number,
@@ -274,17 +296,15 @@ function onShard<K extends CommandName>(
 }
 
 function onExchange<K extends DelayCommandName>(
-  act: (state: ShardState, exchange: ExchangeRecord, command: CommandOf<K>) => CommandAnswer<K>,
+  act: (state: ShardState, exchange: ExchangeRecord, command: CommandOf<K>, done: Done<K>) => void,
   join: ShardCommand<K>['join'],
 ): ShardCommand<K> {
   return {
     shardsFor: (state) => Array.from({ length: state.shards }, (_, shard) => shard),
     run: ({ state }, command, done) => {
       const exchange = findExchange(state, command)
-      if ('reason' in exchange) return done({ error: exchange })
-      const answer = act(state, exchange, command)
-      if (command.op === 'cancelDelayed') state.commitWaits.addForRemoval(() => done(answer))
-      else done(answer)
+      if ('reason' in exchange) done({ error: exchange })
+      else act(state, exchange, command, done)
     },
     join,
   }

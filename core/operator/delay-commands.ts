@@ -1,72 +1,172 @@
-// Operators' commands on the delayed messages of an exchange. Each shard has a part of them, so the
-// id of a message consists of shard and position, as in '0-17'.
+// Operators' commands on the delayed messages of an exchange, of which each shard has a part, and on the delayed
+// retries of a queue. The id of a message consists of the name of its part and its position.
 
-import type { CommandAnswer, CommandOf, DelayedMessage } from '../../shared/bus/commands.ts'
-import type { ExchangeRecord } from '../../shared/topology/records.ts'
+import type { CommandAnswer, CommandOf } from '../../shared/bus/commands.ts'
+import type { DelayedPage, EarlyResult } from '../../shared/bus/delay-commands.ts'
+import type { ExchangeRecord, QueueRecord } from '../../shared/topology/records.ts'
 import type { DelayedMessages } from '../delay/delayed-messages.ts'
-import { dueBytes } from '../delay/delayed-messages.ts'
+import { DueHeap } from '../delay/due-heap.ts'
+import { DecodedFacts } from '../dispatch/message-facts.ts'
+import { failedOf } from '../log/delivery-history.ts'
+import { MessageQueue } from '../queue/message-queue.ts'
+import type { Queue } from '../queue/queue.ts'
+import type { JudgedMessage } from '../routing/router.ts'
+import { newRoute } from '../routing/router.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { badRequest } from '../topology/refusals.ts'
+import { badRequest, noQueue } from '../topology/refusals.ts'
+import type { DelaySource } from './delay-pages.ts'
+import { partNameOf, readDelayPage } from './delay-pages.ts'
 
-const listedMax = 10_000
+/** After so long, an operator is told that the message is still held back. */
+const patienceMs = 5000
 
-/** Lists the delayed messages of this shard, those that are due first at the beginning. */
+const noMessages: DelayedPage = { count: 0, items: [], stops: [] }
+
 export function listDelayed(
   state: ShardState,
   exchange: ExchangeRecord,
   command: CommandOf<'listDelayed'>,
-): CommandAnswer<'listDelayed'> {
+  done: (answer: CommandAnswer<'listDelayed'>) => void,
+): void {
   const delayed = state.delayed.get(exchange.id)
-  if (delayed === undefined) return { count: 0, items: [] }
-  const limit = Math.min(command.limit ?? 100, listedMax)
-  const items: DelayedMessage[] = []
-  delayed.soonest(limit, (position, due, row) => {
-    if (items.length >= limit) return
-    const dueAt = state.clock.toWall(Math.max(due, state.clock.now))
-    const id = `${state.shard}-${position}`
-    items.push(row < 0 ? { id, dueAt } : { id, dueAt, ...describe(state, row) })
-  })
-  return { count: delayed.count(), items }
+  if (delayed === undefined) return done(noMessages)
+  const queue = command.queue === undefined ? undefined : exchange.vhost.queues.get(command.queue)
+  if (command.queue !== undefined && queue === undefined)
+    return done({ error: noQueue(command.queue, exchange.vhost.name) })
+  const source: DelaySource = {
+    owner: delayed,
+    count: delayed.count(),
+    inOrder: (after) => delayed.inOrder(after),
+    writeEntry: (row, words) => delayed.writeEntry(row, words),
+    factsOf: (row) => ({ onlyTo: state.topology.queuesById.get(delayed.queueOf(row) ?? -1)?.name }),
+    admits: queue && headingFor(state, exchange, delayed, queue),
+    read: (positions, onRow, onEnd) => delayed.readSome(positions, onRow, onEnd),
+  }
+  readDelayPage(state, source, command, done)
+}
+
+export function joinDelayed(one: DelayedPage, other: DelayedPage): DelayedPage {
+  return {
+    count: one.count + other.count,
+    items: [...one.items, ...other.items],
+    stops: [...(one.stops ?? []), ...(other.stops ?? [])],
+  }
+}
+
+/**
+ * Tells whether `queue` would get a message if it were due now. No deduplicating exchange is asked, and a message
+ * that is routed by chance counts for every queue.
+ */
+function headingFor(
+  { arena, router }: ShardState,
+  exchange: ExchangeRecord,
+  delayed: DelayedMessages,
+  queue: QueueRecord,
+): DelaySource['admits'] {
+  const [facts, route] = [new DecodedFacts(), newRoute()]
+  return (row, words, cost) => {
+    const onlyTo = delayed.queueOf(row)
+    if (onlyTo !== undefined) return onlyTo === queue.id
+    let isByChance = false
+    const message: JudgedMessage = {
+      origin: { exchange, isReleased: true },
+      furtherStarts: undefined,
+      earlierSteps: 0,
+      judgementOf: () => true,
+      randomFor: () => {
+        isByChance = true
+        return 0
+      },
+    }
+    const [slab = 0, at = 0, keysSize = 0, extraSize = 0, propsSize = 0] = words
+    const bytes = arena.slab(slab)
+    facts.look(bytes, at + keysSize + extraSize, propsSize)
+    router.routeJudged(message, bytes, at, at + keysSize, extraSize, facts, route)
+    cost.steps += route.steps
+    return isByChance || route.queues.includes(queue)
+  }
+}
+
+export function listRetries(
+  state: ShardState,
+  queue: Queue,
+  command: CommandOf<'listRetries'>,
+  done: (answer: CommandAnswer<'listRetries'>) => void,
+): void {
+  if (!(queue instanceof MessageQueue)) return done(noMessages)
+  const { history, retries } = queue.messages
+  if (retries === undefined) return done(noMessages)
+  const heap = new DueHeap()
+  retries.each((row, position, due) => heap.push(due, position, row))
+  const source: DelaySource = {
+    owner: retries,
+    count: heap.size,
+    inOrder: (after) =>
+      heap.inOrder(after).map((i) => {
+        const row = heap.valueAt(i)
+        const size = state.messages.entrySize(row)
+        return { due: heap.dueAt(i), position: heap.positionAt(i), size, row }
+      }),
+    writeEntry: (row, words) => {
+      state.messages.writeEntry(row, words, 0)
+      return true
+    },
+    factsOf: (_row, position) => ({ deliveryCount: failedOf(history?.get(position) ?? 0) }),
+  }
+  readDelayPage(state, source, command, done)
 }
 
 export function cancelDelayed(
   state: ShardState,
   exchange: ExchangeRecord,
-  command: CommandOf<'cancelDelayed'>,
-): CommandAnswer<'cancelDelayed'> {
-  return onOne(state, exchange, command.id, (delayed, position) => delayed.cancel(position))
+  { id }: CommandOf<'cancelDelayed'>,
+  done: (answer: CommandAnswer<'cancelDelayed'>) => void,
+): void {
+  onOne(state, exchange, id, done, (delayed, position) => {
+    if (!delayed.cancel(position)) return false
+    state.commitWaits.addForRemoval(() => done({ done: 1 }))
+    return true
+  })
 }
 
+/** Answers when it is known what has become of the message. */
 export function deliverDelayed(
   state: ShardState,
   exchange: ExchangeRecord,
-  command: CommandOf<'deliverDelayed'>,
-): CommandAnswer<'deliverDelayed'> {
-  return onOne(state, exchange, command.id, (delayed, position) => delayed.deliverNow(position))
+  { id }: CommandOf<'deliverDelayed'>,
+  done: (answer: CommandAnswer<'deliverDelayed'>) => void,
+): void {
+  const { clock, commitWaits, timers } = state
+  let timer = -1
+  const onTimer = (): number => {
+    timer = -1
+    done({ done: 1, result: { outcome: 'pending' } })
+    return 1
+  }
+  const onResult = (result: EarlyResult | undefined): void => {
+    if (timer < 0) return
+    timers.cancel(timer)
+    commitWaits.addForRemoval(() => done(result === undefined ? { done: 0 } : { done: 1, result }))
+  }
+  onOne(state, exchange, id, done, (delayed, position) => {
+    if (!delayed.deliverNow(position, onResult)) return false
+    timer = timers.add(clock.now + patienceMs, { onTimer }, 0)
+    return true
+  })
 }
 
+/** Calls `act` if the id is one of this shard. It has to answer, or to return false if the message is gone. */
 function onOne(
   state: ShardState,
   exchange: ExchangeRecord,
   id: string,
+  done: (answer: CommandAnswer<'cancelDelayed'>) => void,
   act: (delayed: DelayedMessages, position: number) => boolean,
-): CommandAnswer<'cancelDelayed' | 'deliverDelayed'> {
-  const parts = /^(\d+)-(\d+)$/.exec(id)
-  if (parts === null) return { error: badRequest('the id of a delayed message is needed') }
+): void {
+  const [, part, position] = /^([\da-f]+)-(\d+)$/.exec(id) ?? []
+  if (part === undefined)
+    return done({ error: badRequest('the id of a delayed message is needed') })
   const delayed = state.delayed.get(exchange.id)
-  if (delayed === undefined || Number(parts[1]) !== state.shard) return { done: 0 }
-  return { done: act(delayed, Number(parts[2])) ? 1 : 0 }
-}
-
-function describe(state: ShardState, row: number): Partial<DelayedMessage> {
-  const { messages, arena } = state
-  const bytes = arena.slab(messages.slab[row] as number)
-  const at = (messages.at[row] as number) + dueBytes
-  const exchangeEnd = at + 1 + (bytes[at] as number)
-  const keyEnd = exchangeEnd + 1 + (bytes[exchangeEnd] as number)
-  return {
-    exchange: bytes.toString('utf8', at + 1, exchangeEnd),
-    routingKey: bytes.toString('utf8', exchangeEnd + 1, keyEnd),
-    bodyBytes: messages.bodySize[row] as number,
-  }
+  const isHere = delayed !== undefined && part === partNameOf(state, delayed)
+  if (!isHere || !act(delayed, Number(position))) done({ done: 0 })
 }

@@ -32,15 +32,19 @@ export class MessageSearch {
 
   /** Whether the message has the text. Its size is charged to `budget`. */
   matches(row: number, budget: PageBudget): boolean {
-    const { state, words } = this
-    state.messages.writeEntry(row, words, 0)
-    const { bodySize, properties, routingKey } = readContent(state.arena, words, 0, 0)
-    budget.charge(words[4] as number, bodySize)
+    this.state.messages.writeEntry(row, this.words, 0)
+    return this.matchesEntry(this.words, 0, budget)
+  }
+
+  /** The same for the message whose entry words are at `words[e..]`. */
+  matchesEntry(words: Int32Array, e: number, budget: PageBudget): boolean {
+    const { bodySize, properties, routingKey } = readContent(this.state.arena, words, e, 0)
+    budget.charge(words[e + 4] as number, bodySize)
     return (
       this.isIn(routingKey) ||
       Object.values(properties).some((value) => typeof value === 'string' && this.isIn(value)) ||
       this.isInTable(properties.headers ?? []) ||
-      this.isInBody(bodySize)
+      this.isInBody(words, e, bodySize)
     )
   }
 
@@ -60,10 +64,10 @@ export class MessageSearch {
     return this.isIn(value instanceof Uint8Array ? Buffer.from(value).toString() : String(value))
   }
 
-  private isInBody(size: number): boolean {
-    const { capitals, decoder, source, words } = this
-    const head = (words[2] as number) + (words[3] as number) + (words[4] as number)
-    source.start(words, 0, head + size)
+  private isInBody(words: Int32Array, e: number, size: number): boolean {
+    const { capitals, decoder, source } = this
+    const head = (words[e + 2] as number) + (words[e + 3] as number) + (words[e + 4] as number)
+    source.start(words, e, head + size)
     source.skip(head)
     decoder.end()
     let text = ''

@@ -26,13 +26,19 @@ export function retryDelay(
   return Math.min(minMs * Math.max(1, failures), maxMs)
 }
 
+interface Retry {
+  readonly row: number
+  readonly due: number
+  readonly timer: number
+}
+
 /** The messages of one queue that wait for their next attempt. */
 export class DelayedRetries implements TimerOwner {
   private readonly clock: ShardClock
   private readonly timers: TimerWheel
   private readonly queue: RetryQueue
-  /** Rows and timers by position. */
-  private readonly waiting: Map<number, { readonly row: number; readonly timer: number }>
+  /** By position. */
+  private readonly waiting: Map<number, Retry>
 
   constructor(clock: ShardClock, timers: TimerWheel, queue: RetryQueue) {
     this.clock = clock
@@ -46,8 +52,13 @@ export class DelayedRetries implements TimerOwner {
   }
 
   add(row: number, position: number, delayMs: number): void {
-    const timer = this.timers.add(this.clock.now + delayMs, this, position)
-    this.waiting.set(position, { row, timer })
+    const due = this.clock.now + delayMs
+    this.waiting.set(position, { row, due, timer: this.timers.add(due, this, position) })
+  }
+
+  /** Visits all, in any order. `due` is a monotonic time. */
+  each(visit: (row: number, position: number, due: number) => void): void {
+    for (const [position, { row, due }] of this.waiting) visit(row, position, due)
   }
 
   /** TimerOwner: the message at `position` has waited long enough. */

@@ -72,7 +72,7 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   /** Delivery counts, which the delivery limit needs. Quorum queues only. */
   private readonly counts: DeliveryCounts | undefined
   /** Returned messages that wait before the next attempt. Undefined until there is one. */
-  private retries: DelayedRetries | undefined
+  retries: DelayedRetries | undefined
   /**
    * One message that has come back is followed until it leaves, and then the next one. That finds
    * one that never leaves without a count for each message, which classic queues do not have.

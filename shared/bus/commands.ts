@@ -11,8 +11,10 @@ import type { NamedPassword, StoredPassword } from '../topology/passwords.ts'
 import type { SameIds } from '../topology/same-ids.ts'
 import type { Answered, Done } from './answered.ts'
 import type { CommandConditions } from './command-conditions.ts'
+import type { DelayCommand, DelayReplies } from './delay-commands.ts'
 import type { QueueTrouble } from './queue-trouble.ts'
 import type { RouteCommand, RouteReplies } from './route-commands.ts'
+import type { StreamCommand, StreamReplies } from './stream-commands.ts'
 import type { TraceCommand, TraceReplies } from './trace-commands.ts'
 
 /** What a command asks. `undefined` is as good as a field that is missing. */
@@ -21,7 +23,8 @@ export type OperatorCommand =
   | DeclarationCommand
   | TrialCommand
   | QueueCommand
-  | DelayedMessageCommand
+  | StreamCommand
+  | DelayCommand
   | ClientCommand
   | RouteCommand
   | TraceCommand
@@ -307,24 +310,6 @@ export interface JobMessages {
   readonly from?: number | undefined
 }
 
-/** On messages that an exchange delivers later. */
-export type DelayedMessageCommand =
-  | {
-      readonly op: 'listDelayed'
-      readonly vhost: string
-      readonly exchange: string
-      /** Messages of each shard at most; 100 where it is undefined. */
-      readonly limit?: number | undefined
-    }
-  | {
-      /** Drops a message, or delivers it now. */
-      readonly op: 'cancelDelayed' | 'deliverDelayed'
-      readonly vhost: string
-      readonly exchange: string
-      /** As `listDelayed` tells it. */
-      readonly id: string
-    }
-
 /** On what clients have open. */
 export type ClientCommand =
   | {
@@ -356,7 +341,7 @@ export type ClientCommand =
   | { readonly op: 'clearThrottledLogins' }
 
 /** What each command is answered when it is not refused. */
-export interface CommandReplies extends RouteReplies, TraceReplies {
+export interface CommandReplies extends DelayReplies, StreamReplies, RouteReplies, TraceReplies {
   readonly addVhost: Done
   readonly changeVhost: Done
   readonly traceVhost: Done
@@ -442,11 +427,6 @@ export interface CommandReplies extends RouteReplies, TraceReplies {
   /** Of the queue's last job, whatever it does with the messages. */
   readonly redriveStatus: RedriveProgress
   readonly cancelRedrive: RedriveProgress
-  /** `count`: all that there are. */
-  readonly listDelayed: { readonly count: number; readonly items: readonly DelayedMessage[] }
-  /** 1 where the message was still there. */
-  readonly cancelDelayed: { readonly done: number }
-  readonly deliverDelayed: { readonly done: number }
   /** How many there were. */
   readonly closeConnections: { readonly closed: number }
   readonly listConsumers: ConsumerPage
@@ -588,14 +568,4 @@ export interface SkippedMessages {
   readonly count: number
   /** The reason in words, to follow "because". */
   readonly text: string
-}
-
-export interface DelayedMessage {
-  readonly id: string
-  /** Milliseconds since 1970. */
-  readonly dueAt: number
-  /** Undefined, like what follows, of a message that is on disk only. */
-  readonly exchange?: string
-  readonly routingKey?: string
-  readonly bodyBytes?: number
 }

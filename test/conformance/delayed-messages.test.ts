@@ -156,7 +156,9 @@ describe.each([1, 3])('delayed messages with %i shards', (shards) => {
     await channel.waitForConfirms()
     expect(await held('keep')).toBe(4)
     const listed = await broker.must({ op: 'listDelayed', vhost: '/', exchange: 'keep' })
-    const { id } = listed.items.find(({ bodyBytes }) => bodyBytes === 'to be cancelled'.length) ?? {
+    const { id } = listed.items.find(
+      ({ content }) => content?.bodySize === 'to be cancelled'.length,
+    ) ?? {
       id: '',
     }
     const cancel = { op: 'cancelDelayed', vhost: '/', exchange: 'keep', id } as const
@@ -182,7 +184,7 @@ describe.each([1, 3])('delayed messages with %i shards', (shards) => {
     expect((item?.dueAt ?? 0) - Date.now()).toBeGreaterThan(365 * 86_400_000)
     const { id: lastId = '' } = item ?? {}
     const deliver = { op: 'deliverDelayed', vhost: '/', exchange: 'keep', id: lastId } as const
-    expect(await broker.admin(deliver)).toEqual({ done: 1 })
+    expect(await broker.admin(deliver)).toEqual({ done: 1, result: { outcome: 'delivered' } })
     expect(await came('next year')).toEqual(['soon', 'later', 'next year'])
   })
 
@@ -203,18 +205,25 @@ describe.each([1, 3])('delayed messages with %i shards', (shards) => {
         channel.publish('many', '', body, { headers, persistent: true })
         if (i % 500 === 499) await channel.waitForConfirms()
       }
-      const list = { op: 'listDelayed', vhost: '/', exchange: 'many', limit: 9999 } as const
+      const list = async () => {
+        const all = { op: 'listDelayed', vhost: '/', exchange: 'many', limit: 9999 } as const
+        const pages = [await broker.must(all)]
+        for (let stop = pages[0]?.stops?.[0]; stop?.hasMore; stop = pages.at(-1)?.stops?.[0])
+          pages.push(await broker.must({ ...all, after: [stop.place] }))
+        return pages.flatMap(({ items }) => items)
+      }
       await eventually('most have left memory', async () => {
-        const { items } = await broker.must(list)
-        return items.filter(({ bodyBytes }) => bodyBytes === undefined).length > count / 4
+        return (await list()).filter(({ isOnDisk }) => isOnDisk).length > count / 4
       })
       await clients.tidy()
       await kill()
       await start()
       const items = await eventually('all are known', async () => {
-        const { items: found } = await broker.must(list)
+        const found = await list()
         return found.length === count ? found : undefined
       })
+      const numbers = items.map(({ content }) => Buffer.from(content?.body ?? []).readUInt32BE())
+      expect(new Set(numbers).size).toBe(count)
       const seen = new Set<number>()
       const again = await clients.channel()
       await again.consume('all', (message) => seen.add(message?.content.readUInt32BE() ?? -1), {
@@ -224,7 +233,7 @@ describe.each([1, 3])('delayed messages with %i shards', (shards) => {
       const some = items.filter((_, i) => i % 20 === 0)
       await Promise.all(some.map(({ id }) => broker.admin({ ...deliver, id })))
       await eventually('those that were asked for', () => seen.size >= count / 20, 20_000)
-      expect(seen.size).toBe(count / 20)
+      expect(seen).toEqual(new Set(numbers.filter((_, i) => i % 20 === 0)))
       expect(await held('many')).toBe(count - count / 20)
     },
     60_000,

@@ -46,7 +46,8 @@ test('a delayed message that was cancelled does not come back', async () => {
     headers: { 'x-delay': 600_000 },
   })
   await channel.waitForConfirms()
-  expect(await broker.must({ op: 'cancelDelayed', vhost, exchange, id: '0-0' })).toMatchObject({
+  const id = (await broker.must({ op: 'listDelayed', vhost, exchange })).items[0]?.id ?? ''
+  expect(await broker.must({ op: 'cancelDelayed', vhost, exchange, id })).toMatchObject({
     done: 1,
   })
   await killed(broker)

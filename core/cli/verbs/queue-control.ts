@@ -2,11 +2,13 @@
 
 import type { Item } from '../client/api.ts'
 import { path } from '../client/api.ts'
-import { CliError, exitCodes, usageError } from '../errors.ts'
+import { CliError, exitCodes } from '../errors.ts'
 import { pause } from '../pause.ts'
 import type { Argument, Call, Options, Result, Verb } from '../verb.ts'
 import { awaitShovel } from './links.ts'
+import { numberFrom } from './number-argument.ts'
 import { itemsOf, numberAt } from './overview.ts'
+import { sinceOption, startOf } from './streams.ts'
 
 const pageCountMax = 1000
 
@@ -25,20 +27,26 @@ const jobOptions: Options = {
 export const queueControlVerbs: readonly Verb[] = [
   {
     name: 'peek',
-    about: 'print or search waiting messages without taking them out of the queue',
+    about: 'print or search the messages of a queue or a stream without taking them',
     arguments: [
       queue,
-      { name: 'position', about: 'where to begin (the next to be delivered)', optional: true },
+      {
+        name: 'position',
+        about: 'where to begin (the next to be delivered); in a stream, an offset',
+        optional: true,
+      },
     ],
     options: {
       count: { value: 'number', about: 'how many messages (10; with --search, all matches)' },
       search,
+      since: { ...sinceOption, about: `in a stream, begin at ${sinceOption.about}` },
       properties: { about: 'also print their properties and headers' },
     },
     examples: [
       'peek orders',
       'peek orders --count 100 --json',
       'peek orders.failed --search A-1042 --properties',
+      'peek events --since 10m',
     ],
     run: peek,
   },
@@ -118,27 +126,41 @@ export const queueControlVerbs: readonly Verb[] = [
   },
 ]
 
-async function peek(call: Call, name = '', from = '0'): Promise<Result> {
+async function peek(call: Call, name = '', from = ''): Promise<Result> {
   const search = call.option('search')
   const given = call.option('count') ?? (search === undefined ? '10' : undefined)
   const count = given === undefined ? Number.POSITIVE_INFINITY : countOf(given)
-  const query = new URLSearchParams({ from, ...(search !== undefined && { search }) })
+  const query = new URLSearchParams({
+    ...startOf(call, from),
+    ...(search !== undefined && { search }),
+  })
   const rows: Item[] = []
+  /** Of a stream. A search might never catch up with one that grows. */
+  let lastOffset: unknown
   // A page ends early if its messages are large, and so does a step of a search.
   for (let scanned = 0; rows.length < count;) {
     query.set('count', String(Math.min(count - rows.length, pageCountMax)))
     const page = await call.api.item(`${path`/queues/${call.vhost}/${name}/peek`}?${query}`)
     rows.push(...itemsOf(page['items']))
-    if (page['next'] === undefined) break
+    lastOffset ??= page['last_offset']
+    if (page['next'] === undefined || Number(page['next']) > Number(lastOffset)) break
     query.set('from', String(page['next']))
     if (typeof page['mark'] === 'string') query.set('mark', page['mark'])
     scanned += numberAt(page, 'scanned')
+    const all = page['messages_ready'] ?? scanned + Number(lastOffset) + 1 - Number(page['next'])
     if (search !== undefined)
-      showProgress(call, `${rows.length} found in ${scanned} of ${page['messages_ready']} messages`)
+      showProgress(call, `${rows.length} found in ${scanned} of ${all} messages`)
   }
   showProgress(call, '')
-  const columns = ['position', 'exchange', 'routing_key', 'payload_bytes', 'payload', 'id']
-  return { columns: call.has('properties') ? [...columns, 'properties'] : columns, rows }
+  const content = ['exchange', 'routing_key', 'payload_bytes', 'payload']
+  const isStream = lastOffset !== undefined
+  const columns = isStream ? ['offset', 'time', ...content] : ['position', ...content, 'id']
+  if (call.has('properties')) columns.push('properties')
+  return { columns, rows: isStream ? rows.map(withTime) : rows }
+}
+
+function withTime(message: Item): Item {
+  return { ...message, time: new Date(numberAt(message, 'arrived_at')).toISOString() }
 }
 
 function messagesNamed(words: readonly string[]): object {
@@ -192,10 +214,4 @@ function progressOf(job: Item, done: string): string {
 
 function countOf(text: string): number {
   return numberFrom(1, text)
-}
-
-function numberFrom(least: number, text: string): number {
-  const number = Number(text)
-  if (/^\d+$/.test(text) && number >= least) return number
-  throw usageError(`'${text}' is not a number from ${least}`)
 }

@@ -7,6 +7,7 @@ import { pause } from '../pause.ts'
 import type { Call, Verb } from '../verb.ts'
 import { batch, idleMs, MessageFeed, payloadOf, timedLine } from './message-feed.ts'
 import { itemsOf, numberAt } from './overview.ts'
+import { tailStream } from './streams.ts'
 import { followDeliveries } from './trace.ts'
 
 /** How many messages that wait already are printed first. */
@@ -63,6 +64,7 @@ async function tailQueue(call: Call, name: string, feed: MessageFeed): Promise<v
     const text = `there is neither an exchange nor a queue '${name}' in the virtual host '${call.vhost}'`
     throw new CliError(text, exitCodes.data)
   }
+  if (queue['type'] === 'stream') return tailStream(call, name, feed, lastShown)
   // What has consumers hardly ever waits. To see it pass, one has to be an administrator.
   const isWaiting = numberAt(queue, 'consumers') === 0
   if (!isWaiting && (await isAdministrator(call))) return followDeliveries(call, name, feed)

@@ -41,11 +41,15 @@ export async function consumerDetails(api: Api, queue: QueueRecord): Promise<Jso
   return consumers.map((consumer) => consumerToJson(api, consumer))
 }
 
+export function subscriptionTag(id: number): string {
+  return `stream.subid-${id}`
+}
+
 /** A subscription of the stream protocol, as a consumer of its stream. */
 function consumerOf(subscription: SubscriptionFacts): ListedConsumer {
   const { connection, id, properties, stream, user, vhost } = subscription
   return {
-    tag: `stream.subid-${id}`,
+    tag: subscriptionTag(id),
     vhost,
     queue: stream,
     noAck: true,

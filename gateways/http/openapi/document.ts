@@ -3,12 +3,14 @@
 import type { Access } from '../access.ts'
 import { access } from './chapters/access.ts'
 import { clients } from './chapters/clients.ts'
+import { delays } from './chapters/delays.ts'
 import { exchanges } from './chapters/exchanges.ts'
 import { links } from './chapters/links.ts'
 import { mqtt } from './chapters/mqtt.ts'
 import { health, node, session } from './chapters/node.ts'
 import { queues } from './chapters/queues.ts'
 import { settings } from './chapters/settings.ts'
+import { streams } from './chapters/streams.ts'
 import { tracing } from './chapters/tracing.ts'
 import type { Chapter, Operation, SharedParameter } from './operation.ts'
 import type { Route } from './routes.ts'
@@ -17,7 +19,9 @@ import { fields, flag, integer, text } from './schema.ts'
 
 export const chapters: readonly Chapter[] = [
   queues,
+  streams,
   exchanges,
+  delays,
   links,
   tracing,
   clients,

@@ -24,6 +24,7 @@ import { addQueueRoutes } from './queues.ts'
 import { addReferenceRoutes } from './reference.ts'
 import { addSingleSignOnRoutes } from './single-sign-on.ts'
 import { addStreamClientRoutes } from './stream-clients.ts'
+import { addStreamContentRoutes } from './stream-contents.ts'
 import { addStreamRoutes } from './streams.ts'
 import { addTraceRoutes } from './traces.ts'
 import { addUserRoutes } from './users.ts'
@@ -45,6 +46,7 @@ export function addRoutes(server: FastifyInstance, api: Api): void {
   addPublisherRoutes(server, api)
   addDelayedMessageRoutes(server, api)
   addStreamRoutes(server, api)
+  addStreamContentRoutes(server, api)
   addConnectionRoutes(server, api)
   addChannelRoutes(server, api)
   addStreamClientRoutes(server, api)

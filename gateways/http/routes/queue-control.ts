@@ -2,18 +2,19 @@
 // them.
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import type { MessageContent, PeekedMessage, TailedMessage } from '../../../shared/bus/commands.ts'
+import type { PeekedMessage, TailedMessage } from '../../../shared/bus/commands.ts'
 import type { Api, Query } from '../api.ts'
 import { answerDone, bodyOf, queryOf } from '../api.ts'
 import { badRequest } from '../api-error.ts'
 import { booleanOf, shortTextOf, textOf } from '../body-fields.ts'
 import type { Json } from '../lists/list.ts'
+import { contentToJson } from '../messages/content-json.ts'
 import { markedStatus, olderRelease } from '../messages/marks.ts'
-import { payloadToJson, wantsBase64 } from '../messages/payload-json.ts'
-import { propertiesToJson } from '../messages/properties-json.ts'
+import { wantsBase64 } from '../messages/payload-json.ts'
 import { addJobRoutes, countOf } from './queue-jobs.ts'
 import { queueNameOf } from './queue-name.ts'
 import { queueOf } from './queues.ts'
+import { peekStream, tailStream } from './stream-contents.ts'
 
 const management = { config: { access: 'management' } } as const
 
@@ -30,54 +31,16 @@ export function addQueueControlRoutes(server: FastifyInstance, api: Api): void {
     })
   }
 
-  const peek = async (
-    request: FastifyRequest,
-    reply: FastifyReply,
-    options: Query,
-  ): Promise<Json> => {
-    await api.memory.claimBeforeReading('largeMessageReads', reply)
-    const name = queueNameOf(api, request)
-    await api.checkAccess(request, 'queue', name.queue, 'read')
-    const isBase64 = wantsBase64(options['encoding'] ?? 'auto')
-    const unacked = booleanOf(options['unacked'], false)
-    const search = shortTextOf(options['search'], 'search') || undefined
-    const [mark, after] = [textOf(options['mark'], 'mark'), textOf(options['after'], 'after')]
-    const isNarrowed = (search ?? mark ?? after) !== undefined
-    if (unacked && isNarrowed)
-      throw badRequest(
-        'search, mark and after are for messages that wait, and not for unacked ones',
-      )
-    const found = await api.command<'peekQueue'>({
-      op: 'peekQueue',
-      ...name,
-      unacked,
-      search,
-      mark,
-      after,
-      from: countOf(options['from']),
-      count: countOf(options['count']),
-      bytes: countOf(options['truncate']),
-    })
-    if (isNarrowed && found.mark === undefined) throw olderRelease()
-    return {
-      items: found.items.map((message) => renderPeeked(message, isBase64)),
-      next: found.next,
-      mark: found.mark,
-      messages_ready: found.marked,
-      messages_on_disk: found.onDisk,
-      scanned: found.scanned,
-      matches: found.matches,
-    }
-  }
   const path = '/api/queues/:vhost/:queue/peek'
-  server.get(path, management, (request, reply) => peek(request, reply, queryOf(request)))
-  server.post(path, management, (request, reply) => peek(request, reply, bodyOf(request)))
+  server.get(path, management, (request, reply) => peek(api, request, reply, queryOf(request)))
+  server.post(path, management, (request, reply) => peek(api, request, reply, bodyOf(request)))
 
   server.get('/api/queues/:vhost/:queue/tail', management, async (request, reply) => {
     await api.memory.claimBeforeReading('largeMessageReads', reply)
     const name = queueNameOf(api, request)
     await api.checkAccess(request, 'queue', name.queue, 'read')
     const from = countOf(queryOf(request)['from']) ?? 0
+    if (queueOf(api, request).type === 'stream') return tailStream(api, name, from)
     const { items, next } = await api.command({ op: 'tailQueue', ...name, from })
     return { items: items.map(renderTailed), next }
   })
@@ -96,6 +59,47 @@ export function addQueueControlRoutes(server: FastifyInstance, api: Api): void {
   addJobRoutes(server, api)
 }
 
+async function peek(
+  api: Api,
+  request: FastifyRequest,
+  reply: FastifyReply,
+  options: Query,
+): Promise<Json> {
+  await api.memory.claimBeforeReading('largeMessageReads', reply)
+  const name = queueNameOf(api, request)
+  await api.checkAccess(request, 'queue', name.queue, 'read')
+  if (queueOf(api, request).type === 'stream') return peekStream(api, name, options)
+  if (options['since'] !== undefined) throw badRequest('only a stream can be read since a time')
+  const isBase64 = wantsBase64(options['encoding'] ?? 'auto')
+  const unacked = booleanOf(options['unacked'], false)
+  const search = shortTextOf(options['search'], 'search') || undefined
+  const [mark, after] = [textOf(options['mark'], 'mark'), textOf(options['after'], 'after')]
+  const isNarrowed = (search ?? mark ?? after) !== undefined
+  if (unacked && isNarrowed)
+    throw badRequest('search, mark and after are for messages that wait, and not for unacked ones')
+  const found = await api.command<'peekQueue'>({
+    op: 'peekQueue',
+    ...name,
+    unacked,
+    search,
+    mark,
+    after,
+    from: countOf(options['from']),
+    count: countOf(options['count']),
+    bytes: countOf(options['truncate']),
+  })
+  if (isNarrowed && found.mark === undefined) throw olderRelease()
+  return {
+    items: found.items.map((message) => renderPeeked(message, isBase64)),
+    next: found.next,
+    mark: found.mark,
+    messages_ready: found.marked,
+    messages_on_disk: found.onDisk,
+    scanned: found.scanned,
+    matches: found.matches,
+  }
+}
+
 function renderPeeked(message: PeekedMessage, isBase64: boolean): Json {
   return {
     id: message.id,
@@ -105,7 +109,7 @@ function renderPeeked(message: PeekedMessage, isBase64: boolean): Json {
     acquired_count: message.acquiredCount,
     consumer_tag: message.consumerTag,
     held_ms: message.heldMs,
-    ...renderContent(message, isBase64),
+    ...contentToJson(message, isBase64),
   }
 }
 
@@ -113,16 +117,6 @@ function renderTailed(message: TailedMessage): Json {
   return {
     sequence: message.sequence,
     arrived_at: message.arrivedAt,
-    ...renderContent(message, false),
-  }
-}
-
-function renderContent(message: MessageContent, isBase64: boolean): Json {
-  return {
-    exchange: message.exchange,
-    routing_key: message.routingKey,
-    properties: propertiesToJson(message.properties),
-    payload_bytes: message.bodySize,
-    ...payloadToJson(Buffer.from(message.body), isBase64),
+    ...contentToJson(message, false),
   }
 }

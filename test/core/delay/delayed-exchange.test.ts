@@ -171,17 +171,21 @@ describe.each([1, 3])('a delayed exchange on %i shards', (shards) => {
     const [a, b, c] = items
     const at = { vhost: '/', exchange: 'x' } as const
     const [second, third] = [b?.id ?? '', c?.id ?? '']
-    expect(a).toMatchObject({ exchange: 'x', routingKey: 'q', bodyBytes: 1 })
+    expect(a).toMatchObject({ content: { exchange: 'x', routingKey: 'q', bodySize: 1 } })
     expect((b?.dueAt ?? 0) - (a?.dueAt ?? 0)).toBe(1000)
     expect(world.command({ op: 'cancelDelayed', ...at, id: second })).toEqual({ done: 1 })
     expect(world.command({ op: 'cancelDelayed', ...at, id: second })).toEqual({ done: 0 })
-    expect(world.command({ op: 'deliverDelayed', ...at, id: third })).toEqual({ done: 1 })
+    expect(world.command({ op: 'deliverDelayed', ...at, id: third })).toEqual({
+      done: 1,
+      result: { outcome: 'delivered' },
+    })
     expect(world.got).toEqual(['c'])
     world.node.pass(10_000)
     expect(world.got).toEqual(['c', 'a'])
     expect(world.command({ op: 'listDelayed', vhost: '/', exchange: 'x' })).toEqual({
       count: 0,
       items: [],
+      stops: [],
     })
     expect(world.node.messageCount()).toBe(0)
   })

@@ -66,7 +66,7 @@ describe.each([1, 3])('a command, with %i shards', (shards) => {
     const operator = new Operator(shards)
     const exchange = 'amq.fanout'
     const listed = operator.ask({ op: 'listDelayed', vhost: '/', exchange })
-    expect(listed).toEqual({ count: 0, items: [] })
+    expect(listed).toEqual({ count: 0, items: [], stops: [] })
     const dropped = operator.ask({ op: 'cancelDelayed', vhost: '/', exchange, id: '0-1' })
     expect(dropped).toEqual({ done: 0 })
   })

@@ -2,18 +2,7 @@
 
 import type { Chapter, Operation } from '../operation.ts'
 import { does, lists, listsAll, marked, sets, shows } from '../operation.ts'
-import {
-  allFields,
-  fields,
-  flag,
-  integer,
-  listOf,
-  named,
-  oneOf,
-  table,
-  text,
-  told,
-} from '../schema.ts'
+import { allFields, fields, flag, named, oneOf, table, text, told } from '../schema.ts'
 
 const configures = 'permission to configure the exchange'
 const binds = 'permission to write to the destination and to read the source'
@@ -57,18 +46,6 @@ export const exchanges: Chapter = {
       arguments: table,
       properties_key: told(text, 'what the binding is called in paths'),
       mark: told(text, 'for its deletion'),
-    }),
-    DelayedMessages: allFields({
-      count: told(integer, 'how many wait in all'),
-      items: listOf(
-        allFields({
-          id: text,
-          due_at: told(integer, 'milliseconds since 1970'),
-          exchange: text,
-          routing_key: text,
-          payload_bytes: integer,
-        }),
-      ),
     }),
   },
   operations: {
@@ -117,18 +94,6 @@ export const exchanges: Chapter = {
       answers: { 200: allFields({ routed: told(flag, 'whether any queue has got it') }) },
       rights: 'permission to write to the exchange',
     },
-    'GET /exchanges/:vhost/:exchange/delayed': {
-      summary: 'Lists messages that an exchange delivers later',
-      query: { limit: told(integer, 'how many to list, the next ones first (100)') },
-      answers: { 200: named('DelayedMessages') },
-      rights: 'permission to read the exchange',
-    },
-    'DELETE /exchanges/:vhost/:exchange/delayed/:id': does('Drops a delayed message', {
-      rights: 'permission to write to the exchange',
-    }),
-    'POST /exchanges/:vhost/:exchange/delayed/:id/deliver': does('Delivers a delayed message now', {
-      rights: 'permission to write to the exchange',
-    }),
     'GET /bindings': listsAll('Lists bindings', named('Binding'), { query: { implicit } }),
     'GET /bindings/:vhost': listsAll('Lists the bindings of a virtual host', named('Binding'), {
       query: { implicit },

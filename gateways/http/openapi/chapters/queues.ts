@@ -42,7 +42,11 @@ const content = {
 
 const peekOptions: Readonly<Record<string, Schema>> = {
   count: told(integer, 'how many messages (50)'),
-  from: told(integer, 'the position to begin at, as `next` in the answer before'),
+  from: told(
+    integer,
+    'the position to begin at, as `next` in the answer before; in a stream an offset, and a negative one counts from the end',
+  ),
+  since: told(text, 'in a stream, the time to begin at: ISO 8601, or milliseconds since 1970'),
   truncate: told(integer, 'how many bytes of each body to give (1024)'),
   unacked: told(flag, 'messages that consumers hold, instead of those that wait'),
   encoding,
@@ -104,6 +108,8 @@ export const queues: Chapter = {
         items: listOf(
           fields({
             position: integer,
+            offset: told(integer, 'in a stream, in place of the position'),
+            arrived_at: told(integer, 'in a stream, in milliseconds since 1970'),
             persistent: flag,
             delivery_count: integer,
             consumer_tag: text,
@@ -113,6 +119,8 @@ export const queues: Chapter = {
         ),
         next: told(integer, 'where the next page begins; missing on the last one'),
         messages_on_disk: integer,
+        first_offset: told(orNull(integer), 'of a stream; null if it is empty'),
+        last_offset: orNull(integer),
       },
       ['items'],
     ),
@@ -192,7 +200,7 @@ export const queues: Chapter = {
       summary:
         'Shows the latest messages that have come to a queue, also those that were consumed at once',
       description:
-        'Messages are recorded from the first request until 30 seconds after the last: 20 a second at most, with 4 KiB of each body. The last 50 are kept.',
+        'Messages are recorded from the first request until 30 seconds after the last: 20 a second at most, with 4 KiB of each body. The last 50 are kept. A stream gives its last 50 at any time.',
       query: { from: told(integer, '`next` of the answer before') },
       answers: {
         200: allFields({
