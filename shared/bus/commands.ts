@@ -511,8 +511,9 @@ export interface ListedConsumer {
   /** How long it may keep a delivery, in milliseconds; undefined: as long as the node allows. */
   readonly timeoutMs?: number | undefined
   readonly user: string
-  /** The name of its connection. */
+  /** The name of its connection, and what the client calls that. */
   readonly connection: string
+  readonly givenName?: string | undefined
   /** The number of its channel; undefined in protocols that number none. */
   readonly channel?: number | undefined
 }
@@ -543,6 +544,8 @@ export interface PeekedMessage extends MessageContent {
   /** Only of a delivery that is not settled. */
   readonly consumerTag?: string | undefined
   readonly heldMs?: number
+  /** Who holds it. Consumers of different channels can have the same tag. */
+  readonly holder?: Pick<ListedConsumer, 'connection' | 'givenName' | 'channel'>
 }
 
 /** How far a job has come that sends dead letters back. */
