@@ -13,9 +13,9 @@ export function decodeFile(bytes: Uint8Array): string {
   }
 }
 
-/** A text that begins like an object or a list is JSON. Throws a DefinitionsError. */
+/** A text that begins like an object, a list or a comment of JavaScript is meant as JSON. Throws a DefinitionsError. */
 export async function parseFileText(text: string): Promise<unknown> {
-  const parsed = /^\s*[{[]/.test(text) ? parseJson(text) : await parseYaml(text)
+  const parsed = /^\s*(?:[{[]|\/[/*])/.test(text) ? parseJson(text) : await parseYaml(text)
   if (parsed === null) throw new DefinitionsError('the file is empty')
   return parsed
 }

@@ -68,6 +68,7 @@ describePage('definitions on the management page', (use) => {
     await page.getByText(`queue 'late' in vhost '${vhost}'`).waitFor()
     expect(await page.getByRole('dialog').count()).toBe(0)
     expect((await api.get(`/queues/${vhost}`)).body).toHaveLength(2)
+    use().expectComplaint('409')
     await use().check(page, 'definitions-renewed')
     await api.delete(`/vhosts/${vhost}`)
   })
@@ -106,8 +107,9 @@ describePage('definitions on the management page', (use) => {
     await page.getByLabel('Definitions file').setInputFiles(file)
     await page.getByRole('button', { name: 'Show what would change' }).click()
     await page.getByText("did you mean 'policies'?").waitFor()
-    await page.getByText(/^exchange '<img src=x>' .*'topik'/).waitFor()
+    await page.getByText(/^Exchange '<img src=x>' .*'topik'/).waitFor()
     expect(await page.getByRole('button', { name: 'Import it' }).count()).toBe(0)
+    use().expectComplaint('400')
     await use().check(page, 'definitions-faults')
   })
 

@@ -15,6 +15,7 @@ test.each([
   ['queues:\n\t- name: a\n', 'YAML at line 2, column 1: Tabs are not allowed as indentation'],
   ['queues: []\nusers: []\nqueues: []\n', 'YAML at line 3, column 1: Map keys must be unique'],
   ['queues: []\n---\nusers: []\n', 'YAML at line 2, column 1: a second document'],
+  ['// shop\n{}', 'JSON at line 1, column 1: unexpected "/"'],
   ['', 'the file is empty'],
   [' \n# nothing yet\n', 'the file is empty'],
 ])('%j is refused with its place and cause', async (text, expected) => {

@@ -237,6 +237,6 @@ function textOfReason(reason: unknown): string {
       // The name of a field, such as `src-uri`, stays as it is typed.
       .map((line) => line.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase()))
       .map((line) => (/[.!?:]$/.test(line) ? line : `${line}.`))
-      .join(' ')
+      .join('\n')
   )
 }
