@@ -87,13 +87,15 @@ export function resumption(stream: StreamQueue, { from, name }: ReadOptions): Re
 
 export function streamGetRefusal(record: QueueRecord): Refusal {
   const resource = resourceText('queue', record.name, record.vhost.name)
-  return notSupported(`basic.get not supported by stream queues ${resource}`)
+  const plain = `${resource} is a stream, from which no message can be taken: peek at it`
+  return { ...notSupported(`basic.get not supported by stream queues ${resource}`), plain }
 }
 
 export function streamPurgeRefusal(record: QueueRecord): Refusal {
   const resource = resourceText('queue', record.name, record.vhost.name)
   const text = `queue.purge not supported by stream queues ${resource}`
-  return notSupported(text)
+  const plain = `${resource} is a stream, which cannot be purged: limit its age or size`
+  return { ...notSupported(text), plain }
 }
 
 function filterOf(args: FieldTable): readonly string[] | undefined {

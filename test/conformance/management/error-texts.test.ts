@@ -109,6 +109,12 @@ const cases: readonly [request: string, body: unknown, reason: string][] = [
     { value: 1 },
     'there is no limit max-wishes: choose max-connections',
   ],
+  ['DELETE /queues/V/log/contents', undefined, 'is a stream, which cannot be purged'],
+  [
+    'POST /queues/V/log/get',
+    { count: 1, ackmode: 'ack_requeue_true', encoding: 'auto' },
+    'is a stream, from which no message',
+  ],
   ['PUT /vhosts/V', { tracing: 'on' }, 'the field tracing has to be true or false'],
   [
     'GET /queues/V?page=1&use_regex=true&name=a(',
@@ -129,6 +135,7 @@ describeBrokers(
       const admin = adminOf(use())
       const vhost = await addVhost(use())
       await admin.put(`/queues/${vhost}/q`)
+      await admin.put(`/queues/${vhost}/log`, queue({ 'x-queue-type': 'stream' }))
       await admin.put(`/exchanges/${vhost}/hash`, { type: 'x-consistent-hash' })
       for (const [request, body, reason] of cases) {
         const [method, path] = request.replace('/V', `/${vhost}`).split(' ') as [string, string]

@@ -238,7 +238,7 @@ describeBrokers(
       expect((await send(api, queue, 'x')).body).toEqual({ routed: true })
       const answer = await read(api, queue)
       expect(answer.status).toBe(400)
-      expect(answer.body.reason).toMatch(/^basic.get not supported/)
+      expect(answer.body.reason).toMatch(/is a stream, from which|^540 basic.get not supported/)
     })
   },
   { listen: ['http'], profiles: CORE_PROFILES },
