@@ -30,8 +30,9 @@ export function ParameterForm({ isGlobal = false, onDone, parameter }: Props): V
     const place = isGlobal
       ? {}
       : { component: textIn(fields, 'component'), vhost: textIn(fields, 'vhost') }
-    const put = parameter === undefined ? add : replace
-    await put(parameterPath(parameter ?? { name, ...place }), { value })
+    if (parameter === undefined) await add(parameterPath({ name, ...place }), { value })
+    // The form has masks in place of the secrets, and the broker puts these back.
+    else await replace(`${parameterPath(parameter)}?secrets=masked`, { value })
     onDone()
   }
   return (

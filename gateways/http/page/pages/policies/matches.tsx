@@ -1,7 +1,7 @@
 // What a policy applies to, or would apply to while one writes it. The broker says so.
 
 import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import { pathOf } from '../../api/client.ts'
 import type { Live } from '../../api/live.ts'
 import { useLive } from '../../api/live.ts'
@@ -28,10 +28,9 @@ interface Match {
 
 interface Matches extends Live<Page<Match>> {
   readonly page: number
+  readonly pageCount: number
   turnTo(page: number): void
 }
-
-const pageSize = 30
 
 export function PolicyMatches({ draft, kind, policy }: Props): VNode | null {
   const { 'apply-to': applied, name, vhost } = policy
@@ -46,8 +45,10 @@ export function PolicyMatches({ draft, kind, policy }: Props): VNode | null {
     }),
   })
   const path = useSettled(`policy-matches/${pathOf(vhost)}?${query}`)
-  const getting = useMatches(`${path}&applies=true`)
-  const others = useMatches(getting.error ? undefined : `${path}&applies=false`)
+  // A form needs its room for the fields.
+  const size = draft === undefined ? 30 : 8
+  const getting = useMatches(`${path}&applies=true`, size)
+  const others = useMatches(getting.error ? undefined : `${path}&applies=false`, size)
   const total = getting.data?.total_count
   const left = others.data?.total_count ?? 0
   // A link would leave the form.
@@ -81,13 +82,18 @@ function summaryOf(total: number | undefined, noun: string, isSet: boolean): str
 }
 
 /** Another list begins with its first page, and so does one that has become too short. */
-function useMatches(path: string | undefined): Matches {
+function useMatches(path: string | undefined, pageSize: number): Matches {
   const [turned, setTurned] = useState({ path, page: 1 })
   const page = turned.path === path ? turned.page : 1
   const turnTo = (to: number): void => setTurned({ path, page: to })
   const live = useLive<Page<Match>>(path && `${path}&page=${page}&page_size=${pageSize}`)
   if (live.error?.code === 'page_out_of_range') turnTo(1)
-  return { ...live, page, turnTo }
+  // The last answer stays until the next one comes, so that fields and buttons do not jump.
+  const last = useRef(live.data)
+  if (live.data !== undefined || live.error !== undefined || !path) last.current = live.data
+  const data = last.current
+  const pageCount = Math.ceil((data?.total_count ?? 0) / pageSize)
+  return { data, error: live.error, page, pageCount, turnTo }
 }
 
 interface ListProps {
@@ -97,9 +103,8 @@ interface ListProps {
 }
 
 function MatchList({ linkedIn, matches }: ListProps): VNode | null {
-  const { data, page, turnTo } = matches
+  const { data, page, pageCount, turnTo } = matches
   if (data === undefined || data.total_count === 0) return null
-  const pageCount = Math.ceil(data.total_count / pageSize)
   const turner = (label: string, to: number): VNode => (
     <button
       type="button"
@@ -127,7 +132,7 @@ function MatchList({ linkedIn, matches }: ListProps): VNode | null {
         ))}
       </ul>
       {pageCount > 1 && (
-        <p class="badges">
+        <p class="pager">
           {turner('Previous', page - 1)}
           <span>
             Page {count(page)} of {count(pageCount)}
