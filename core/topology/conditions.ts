@@ -1,9 +1,7 @@
 // Checks the conditions of operators' commands: see shared/bus/command-conditions.ts.
 
-import type { AdministratorGuard } from '../../shared/bus/command-conditions.ts'
 import type { Refusal } from '../../shared/errors.ts'
-import type { UserPasswords } from '../../shared/topology/passwords.ts'
-import { hasExpired } from '../../shared/topology/passwords.ts'
+import { lockoutBy } from '../../shared/topology/lockout.ts'
 import type { Topology } from '../../shared/topology/topology.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import type { RegistryContext } from './decision.ts'
@@ -95,39 +93,11 @@ export function checkAdministratorStays(
   const [change] = changes
   if (guard === undefined || (change?.change !== 'userSet' && change?.change !== 'userDeleted'))
     return undefined
-  const before = context.topology.users.get(change.name)
-  if (before === undefined || !isAdministrator(before)) return undefined
-  // Who has no password now logs in by a certificate, if at all.
-  const staysOne =
-    change.change === 'userSet' &&
-    isAdministrator(change) &&
-    (hasPassword(change, guard) || !hasPassword(before, guard))
-  if (staysOne || hasOtherAdministrator(context, change.name, guard)) return undefined
-  return conditionFailed(
-    `that would lock everybody out: besides '${change.name}', no administrator can log in by ` +
-      'password from another machine. Make another user an administrator first',
-  )
-}
-
-function hasOtherAdministrator(
-  { settings, topology }: RegistryContext,
-  than: string,
-  guard: AdministratorGuard,
-): boolean {
-  return topology.users.values().some((user) => {
-    if (user.name === than || !isAdministrator(user)) return false
-    if (user.name === guard.asker) return true
-    // In a container, nobody's browser is on the broker's machine.
-    return hasPassword(user, guard) && !settings.loopbackUsers.has(user.name)
-  })
-}
-
-function isAdministrator({ tags }: { readonly tags: readonly string[] }): boolean {
-  return tags.includes('administrator')
-}
-
-function hasPassword(user: UserPasswords, { wall }: AdministratorGuard): boolean {
-  return [user, ...(user.additionalPasswords ?? [])].some(
-    (password) => password.passwordHash !== '' && !hasExpired(password, wall),
-  )
+  const { users } = context.topology
+  const before = users.get(change.name)
+  if (before === undefined) return undefined
+  const after = change.change === 'userSet' ? change : undefined
+  const { loopbackUsers } = context.settings
+  const problem = lockoutBy({ before, after, users: users.values() }, guard, loopbackUsers)
+  return problem === undefined ? undefined : conditionFailed(problem)
 }

@@ -146,7 +146,32 @@ describePage(
         use().expectComplaint('412')
         await press(page, 'Close')
       }
+      await use().go(page, 'definitions')
+      const buffer = Buffer.from(JSON.stringify({ users: [{ ...before, tags: [] }] }))
+      await page
+        .getByLabel('Definitions file')
+        .setInputFiles({ name: 'users.json', mimeType: 'application/json', buffer })
+      await press(page, 'Show what would change')
+      await told(page, 'That would lock everybody out')
+      use().expectComplaint('412')
       expect((await api.get('/users/guest')).body).toEqual(before)
+    })
+
+    it('change a parameter as JSON, and keep the secret that they do not show', async () => {
+      const { api, clients } = use()
+      const name = clients.name('upstream')
+      const path = `/parameters/federation-upstream/%2F/${name}`
+      const uri = `amqp://guest:guest@127.0.0.1:${clients.broker.port}`
+      await api.put(path, { value: { uri, 'max-hops': 1 } })
+      const page = await use().open('parameters')
+      await page.getByRole('row', { name }).getByRole('button', { name: 'Change' }).click()
+      const shown = await page.getByRole('dialog').getByLabel('Value').inputValue()
+      expect(shown).not.toContain(uri)
+      await fill(page, 'Value', shown.replace('"max-hops": 1', '"max-hops": 2'))
+      await submit(page)
+      await closed(page)
+      expect((await api.get(path)).body.value).toMatchObject({ uri, 'max-hops': 2 })
+      await api.delete(path)
     })
 
     it('do not bring back an old password with new tags', async () => {

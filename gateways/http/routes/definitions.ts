@@ -13,12 +13,15 @@ import type { VhostRecord } from '../../../shared/topology/records.ts'
 import { clientAddressOf } from '../../host/request-source.ts'
 import type { Api } from '../api.ts'
 import { answerDone, paramsOf, queryOf } from '../api.ts'
-import { ApiError, badRequest, notFound } from '../api-error.ts'
+import type { ApiError } from '../api-error.ts'
+import { badRequest, notFound } from '../api-error.ts'
 import { booleanOf } from '../body-fields.ts'
+import { administratorGuardOf } from '../conditions.ts'
 import { declaredOn } from '../definitions/declared.ts'
 import { FileReader } from '../definitions/file-reader.ts'
 import type { Import } from '../definitions/imports.ts'
 import { Imports } from '../definitions/imports.ts'
+import { checkNoLockout } from '../definitions/lockout.ts'
 import type { UploadPlan } from '../definitions/upload-plan.ts'
 import { checkPlanId, planUpload, renderPlan } from '../definitions/upload-plan.ts'
 import { inTurns, textInTurns } from '../turns.ts'
@@ -48,10 +51,12 @@ export function addDefinitionRoutes(server: FastifyInstance, api: Api): void {
   addImportRoutes(server, imports)
 
   const plan = async (request: FastifyRequest): Promise<PlannedUpload> => {
-    const vhost = vhostOf(api, request, new ApiError(404, 'not_found', 'vhost_not_found'))
+    const vhost = vhostOf(api, request, notFound)
     const { file, redirect } = await reader.read(request, vhost?.name)
     const prune = queryOf(request)['prune'] === 'true'
     const planned = await planUpload(api, file, vhost, { prune, keepUser: request.user.name })
+    const guard = administratorGuardOf(api, request).keepsAdministrator
+    if (guard !== undefined) checkNoLockout(api, planned.plan, guard)
     return { planned, redirect, vhost: vhost?.name }
   }
 
@@ -102,13 +107,13 @@ function exportHandler(
 ): (request: FastifyRequest, reply: FastifyReply) => Promise<FastifyReply> {
   const startId = randomUUID()
   return async (request, reply) => {
-    const vhost = vhostOf(api, request, badRequest('vhost_not_found'))
+    const vhost = vhostOf(api, request, badRequest)
     const { columns, download, secrets } = queryOf(request)
     if (download !== undefined) {
       if (!fileName.test(String(download))) throw badRequest('download is not a file name')
       reply.header('content-disposition', `attachment; filename=${download}`)
     }
-    const hasSecrets = booleanOf(secrets, true)
+    const hasSecrets = booleanOf(secrets, true, 'secrets')
     const part = `${vhost?.id ?? 'node'}-${encodeURIComponent(String(columns))}-${hasSecrets}`
     const tag = `"${startId}-${api.topology.version}-${part}"`
     reply.header('etag', tag)
@@ -147,12 +152,16 @@ function addImportRoutes(server: FastifyInstance, imports: Imports): void {
   })
 }
 
-/** The vhost that the path names; undefined: it names none. `missing` is thrown if it is not there. */
-function vhostOf(api: Api, request: FastifyRequest, missing: ApiError): VhostRecord | undefined {
+/** The vhost that the path names; undefined: it names none. `missing` makes the error if it is not there. */
+function vhostOf(
+  api: Api,
+  request: FastifyRequest,
+  missing: (reason: string) => ApiError,
+): VhostRecord | undefined {
   const name = paramsOf(request)['vhost']
   if (name === undefined) return undefined
   const vhost = api.topology.vhosts.get(name)
-  if (vhost === undefined) throw missing
+  if (vhost === undefined) throw missing(`there is no virtual host '${name}'`)
   return vhost
 }
 

@@ -37,7 +37,7 @@ export function addJobRoutes(server: FastifyInstance, api: Api): void {
         exchangeIds.push(exchange.id)
       }
     }
-    const keepDeaths = booleanOf(json['keep_deaths'], false)
+    const keepDeaths = booleanOf(json['keep_deaths'], false, 'keep_deaths')
     return renderProgress(
       await api.command({
         op: 'redriveQueue',

@@ -112,6 +112,16 @@ describeBrokers(
       expect(answers.map(({ status }) => status).sort()).toEqual([204, 412])
     })
 
+    it('keep one through an import, which may hand the tag on', async () => {
+      const { api, name } = await addAccount(use(), 'administrator')
+      const heir = await addAccount(use(), '')
+      const resigned = { name, password: name, tags: [] }
+      const send = (...users: object[]) => api.send('POST', '/definitions', { users }, keep)
+      expect(await send(resigned)).toMatchObject(refused)
+      const promoted = { name: heir.name, password: heir.name, tags: ['administrator'] }
+      expect((await send(resigned, promoted)).status).toBe(204)
+    })
+
     it('let an administrator remove the only other one, and a script itself', async () => {
       const first = await addAccount(use(), 'administrator')
       const removal = await adminOf(use()).send('DELETE', `/users/${first.name}`, undefined, keep)

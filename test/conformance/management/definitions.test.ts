@@ -85,7 +85,9 @@ describeBrokers(
         return `${answer.status} ${answer.body.reason}`
       }
       expect(await reason('/definitions', [])).toMatch(/^400 .* has to be an object with lists/)
-      expect(await reason('/definitions/nowhere', {})).toBe('404 vhost_not_found')
+      expect(await reason('/definitions/nowhere', {})).toBe(
+        "404 there is no virtual host 'nowhere'",
+      )
       const lost = { queues: [{ name: 'q', vhost: 'nowhere', arguments: {} }] }
       expect(await reason('/definitions', lost)).toMatch(/^400 queue 'q' in vhost 'nowhere': /)
       expect(await reason('/definitions', { queues: [{ name: 'q' }] })).toMatch(/vhost is missing/)

@@ -4,6 +4,7 @@
 import type { VNode } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { RequestError, request } from '../../api/client.ts'
+import { keepAdministrator } from '../../api/conditions.ts'
 import { change } from '../../api/live.ts'
 import { ConfirmButton } from '../../parts/dialog.tsx'
 import { CheckField, FileField, Form, textIn, useAct } from '../../parts/form.tsx'
@@ -52,7 +53,7 @@ export function ImportSection(): VNode {
   const carryOut = async ({ choice, plan }: Planned): Promise<void> => {
     setRunning(true)
     try {
-      await change('POST', `${pathFor(choice)}&plan_id=${plan.id}`, choice.file)
+      await change('POST', `${pathFor(choice)}&plan_id=${plan.id}`, choice.file, keepAdministrator)
       const { conflict } = plan.summary
       const rest = conflict === 0 ? '' : `, but for ${count(conflict)} that stay as they are`
       say(`${choice.file.name} was imported${rest}.`)
@@ -108,7 +109,13 @@ function pathFor({ prune, vhost }: Choice): string {
 
 async function previewOf(choice: Choice, isRenewed: boolean): Promise<Preview> {
   try {
-    const plan = await request<Plan>('POST', `${pathFor(choice)}&plan=true`, choice.file)
+    const plan = await request<Plan>(
+      'POST',
+      `${pathFor(choice)}&plan=true`,
+      choice.file,
+      undefined,
+      keepAdministrator,
+    )
     return { choice, plan, isRenewed }
   } catch (error) {
     if (error instanceof RequestError && error.status === 400) return { faults: error.message }
