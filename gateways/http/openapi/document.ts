@@ -9,6 +9,7 @@ import { links } from './chapters/links.ts'
 import { mqtt } from './chapters/mqtt.ts'
 import { health, node, session } from './chapters/node.ts'
 import { queues } from './chapters/queues.ts'
+import { routing } from './chapters/routing.ts'
 import { settings } from './chapters/settings.ts'
 import { streams } from './chapters/streams.ts'
 import { tracing } from './chapters/tracing.ts'
@@ -21,6 +22,7 @@ export const chapters: readonly Chapter[] = [
   queues,
   streams,
   exchanges,
+  routing,
   delays,
   links,
   tracing,

@@ -22,6 +22,7 @@ import { addPublisherRoutes } from './publishers.ts'
 import { addQueueControlRoutes } from './queue-control.ts'
 import { addQueueRoutes } from './queues.ts'
 import { addReferenceRoutes } from './reference.ts'
+import { addRoutingRoutes } from './routing.ts'
 import { addSingleSignOnRoutes } from './single-sign-on.ts'
 import { addStreamClientRoutes } from './stream-clients.ts'
 import { addStreamContentRoutes } from './stream-contents.ts'
@@ -42,6 +43,7 @@ export function addRoutes(server: FastifyInstance, api: Api): void {
   addExchangeRoutes(server, api)
   addBindingRoutes(server, api)
   addMessageRoutes(server, api)
+  addRoutingRoutes(server, api)
   addQueueControlRoutes(server, api)
   addPublisherRoutes(server, api)
   addDelayedMessageRoutes(server, api)

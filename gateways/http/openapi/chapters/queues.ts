@@ -70,6 +70,8 @@ export const queues: Chapter = {
         node: text,
         policy: orNull(text),
         operator_policy: orNull(text),
+        dead_letter_exchange: told(text, 'the one that holds, by argument or policy'),
+        dead_letter_routing_key: text,
         effective_policy_definition: table,
         effective_settings: told(
           table,
