@@ -56,6 +56,8 @@ export interface DelayContext {
   readonly copies: EntryCopies
   /** Asks the shard to send what is due before its turn ends. */
   readonly wake: (delayed: DelayedMessages) => void
+  /** The message with entry words at `words[e..]` waits from now on. */
+  readonly onDelayed?: (delayMs: number, words: Int32Array, e: number) => void
   /** `count` messages could not be read back from disk, and are lost. */
   readonly lost: (delayed: DelayedMessages, count: number) => void
 }
@@ -200,6 +202,7 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
     const kept = context.messages.add(context.copies.words, 0, flags & keptFlags)
     context.copies.close()
     this.hold(kept, this.next++, due, flags)
+    context.onDelayed?.(delayMs, words, e)
     return row
   }
 

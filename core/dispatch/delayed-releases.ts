@@ -21,6 +21,7 @@ import { DelayedRefusals, Release } from './delayed-refusals.ts'
 import { addQueue } from './destinations.ts'
 import { stepsPerTurn } from './fan-out-scheduler.ts'
 import { DecodedFacts } from './message-facts.ts'
+import type { MessageTaps } from './message-taps.ts'
 import type { SplittingDispatcher } from './splitting-dispatcher.ts'
 
 /** The most delayed messages that are published in one turn of the shard. */
@@ -30,6 +31,7 @@ export class DelayedReleases {
   private readonly state: ShardState
   private readonly dispatcher: SplittingDispatcher
   private readonly deduplicated: DeduplicatedMessages
+  private readonly taps: MessageTaps
   private readonly copier: EntryCopier
   /** Exchanges that delay messages, or still have delayed ones, by id. */
   private readonly exchanges: Map<number, ExchangeRecord>
@@ -50,10 +52,12 @@ export class DelayedReleases {
     state: ShardState,
     dispatcher: SplittingDispatcher,
     deduplicated: DeduplicatedMessages,
+    taps: MessageTaps,
   ) {
     this.state = state
     this.dispatcher = dispatcher
     this.deduplicated = deduplicated
+    this.taps = taps
     this.copier = new EntryCopier(state.arena, state.slabs)
     this.exchanges = new Map()
     this.woken = []
@@ -155,6 +159,7 @@ export class DelayedReleases {
       memoryBudget: queueMemoryBudget,
       copies: this.copier,
       wake: this.wake,
+      onDelayed: (delayMs, words, e) => this.taps.delayed(exchange, delayMs, words, e),
       lost: (_delayed, count) => {
         const text = `exchange '${exchange.name}': delayed messages could not be read back`
         this.state.report('error', text, {
@@ -188,6 +193,7 @@ export class DelayedReleases {
       if (refused && !messages.deleted) this.refusals.add(release)
       else this.refusals.end(release)
     }
+    this.taps.releasing(release.exchange, to, words)
     this.dispatcher.send(to, words, flags, -1, new CountedAnswers(onAll, to, release.reached))
     return 'handled'
   }

@@ -1,7 +1,7 @@
 // Who hears of the messages that pass this shard: the firehose, and the traces of operators. A vhost
 // in which nobody listens has no taps, so that its messages cost nothing more.
 
-import type { TraceEvent } from '../../shared/bus/trace-commands.ts'
+import type { TraceEvent, TraceStep } from '../../shared/bus/trace-commands.ts'
 import {
   deliverEntryAt,
   EntryFlag,
@@ -10,12 +10,16 @@ import {
   extentWords,
   Outcome,
 } from '../../shared/bus/wire.ts'
-import type { QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
+import type { ExchangeRecord, QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
 import type { DeathReason } from '../log/delivery-history.ts'
 import type { ConsumerChannel, DeliveryTap } from '../queue/consumer.ts'
+import { newRoute } from '../routing/router.ts'
 import type { ShardChannel } from '../state/connections.ts'
+import type { Destinations } from '../state/destinations.ts'
+import { idsOf } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { Firehose } from './firehose.ts'
+import { DecodedFacts } from './message-facts.ts'
 import { MessageTraces } from './message-traces.ts'
 
 /** A message that a client publishes. Its entry words are at `words[e..]`. */
@@ -67,6 +71,22 @@ export class MessageTaps {
   }
 
   /**
+   * A message is about to be dispatched to `to`, where a consumer may get it at once. The result has to be
+   * called if it finds no room.
+   */
+  publishing(
+    channel: ShardChannel,
+    to: Destinations,
+    words: Int32Array,
+    e: number,
+  ): (() => void) | undefined {
+    const { vhost } = channel.connection
+    if (!this.traces.watches(vhost)) return undefined
+    const queues = to.isOpen ? this.queuesAhead(vhost, words, e) : this.queuesIn(to)
+    return this.traces.note(vhost, { event: 'published', queues, ...clientOf(channel) }, words, e)
+  }
+
+  /**
    * A message was published to `queues`; its entry words are at `words[e..]`. `place` was the place
    * before it was dispatched.
    */
@@ -77,9 +97,39 @@ export class MessageTaps {
     e: number,
     place: number,
   ): void {
-    const { vhost } = channel.connection
-    if (vhost.traced) this.firehose.onPublished(channel, queues, words, e, place)
-    this.traces.note(vhost, 'published', queues, words, e, channel)
+    if (channel.connection.vhost.traced) this.firehose.onPublished(channel, queues, words, e, place)
+  }
+
+  // HOT: once per delayed message
+  delayed({ name, vhost }: ExchangeRecord, delayMs: number, words: Int32Array, e: number): void {
+    if (!this.traces.watches(vhost)) return
+    const dueAt = this.state.clock.wall + delayMs
+    this.traces.note(vhost, { event: 'delayed', queues: [], exchange: name, dueAt }, words, e)
+  }
+
+  // HOT: once per delayed message
+  /** The delay of a message is over, and it is about to be dispatched to `to`. */
+  releasing({ name, vhost }: ExchangeRecord, to: Destinations, words: Int32Array): void {
+    if (!this.traces.watches(vhost)) return
+    const queues = to.isOpen ? this.queuesAhead(vhost, words, 0) : this.queuesIn(to)
+    this.traces.note(vhost, { event: 'released', queues, exchange: name }, words, 0)
+  }
+
+  /** The subscriptions of gateways and the queues for direct replies have no names. */
+  private queuesIn(to: Destinations): string[] {
+    return idsOf(to).flatMap((id) => this.state.topology.queuesById.get(id)?.name ?? [])
+  }
+
+  /** The queues that a message would reach if no exchange delayed or dropped it. */
+  private queuesAhead(vhost: VhostRecord, words: Int32Array, e: number): string[] {
+    const bytes = this.state.arena.slab(words[e] as number)
+    const at = words[e + 1] as number
+    const extraAt = at + (words[e + 2] as number)
+    const extraSize = words[e + 3] as number
+    const [facts, route] = [new DecodedFacts(), newRoute()]
+    facts.look(bytes, extraAt + extraSize, words[e + 4] as number)
+    this.state.router.routeNow(vhost, bytes, at, extraAt, extraSize, facts, route)
+    return route.queues.filter(({ id }) => id >= 0).map(({ name }) => name)
   }
 
   /** Gives the queues of the vhost their taps, or takes them away. */
@@ -114,7 +164,13 @@ class QueueTap implements DeliveryTap {
     if (vhost.traced) this.firehose.onDelivered(this.queue, channel, words, i)
     const isAgain = ((words[i + 3] as number) & EntryFlag.redelivered) !== 0
     const event = isAgain ? 'redelivered' : 'delivered'
-    this.traces.note(vhost, event, [name], words, i + deliverEntryAt, channel)
+    if (this.traces.watches(vhost))
+      this.traces.note(
+        vhost,
+        { event, queues: [name], ...clientOf(channel) },
+        words,
+        i + deliverEntryAt,
+      )
     this.interceptor?.delivered(this.queue, channel, words, i)
   }
 
@@ -131,9 +187,14 @@ class QueueTap implements DeliveryTap {
 
   private note(row: number, event: TraceEvent): void {
     const { name, vhost } = this.queue
+    if (!this.traces.watches(vhost)) return
     this.state.messages.writeEntry(row, entry, 0)
-    this.traces.note(vhost, event, [name], entry, 0, undefined)
+    this.traces.note(vhost, { event, queues: [name] }, entry, 0)
   }
+}
+
+function clientOf({ connection }: ShardChannel): Pick<TraceStep, 'connection' | 'user'> {
+  return { connection: connection.name, user: connection.user }
 }
 
 /** The entry words of the message that `note` is about. */

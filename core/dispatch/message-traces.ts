@@ -3,7 +3,6 @@
 
 import type {
   TracedMessage,
-  TraceEvent,
   TraceFilter,
   TraceStatus,
   TraceStep,
@@ -11,7 +10,6 @@ import type {
 import type { VhostRecord } from '../../shared/topology/records.ts'
 import { traceExchange } from '../message/trace-entry.ts'
 import { TracedEntry } from '../message/traced-entry.ts'
-import type { ShardChannel } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { TimerOwner } from '../time/timer-wheel.ts'
 
@@ -90,6 +88,7 @@ export class MessageTraces implements TimerOwner {
 
   /** Whether any message of the vhost may have to be followed. */
   watches(vhost: VhostRecord): boolean {
+    if (this.traces.size === 0) return false
     for (const trace of this.traces.values()) {
       if (trace.vhost === vhost && trace.timer >= 0) return true
     }
@@ -117,50 +116,30 @@ export class MessageTraces implements TimerOwner {
     return true
   }
 
-  /**
-   * Notes what has happened to the message with entry words at `words[e..]`. `queues` is where, and
-   * `client` who has sent or got it.
-   */
+  /** Notes what happens to the message with entry words at `words[e..]`. Returns what takes that back. */
   note(
     vhost: VhostRecord,
-    event: TraceEvent,
-    queues: readonly string[],
+    happening: Omit<TraceStep, 'at'>,
     words: Int32Array,
     e: number,
-    client: ShardChannel | undefined,
-  ): void {
+  ): () => void {
+    const step = { at: this.state.clock.wall, ...happening }
+    const noted: Trace[] = []
     let entry: TracedEntry | undefined
     for (const trace of this.traces.values()) {
       const { filter } = trace
       if (trace.vhost !== vhost || trace.timer < 0) continue
-      if (filter.queue !== undefined && !queues.includes(filter.queue)) continue
-      entry ??= new TracedEntry(this.state.arena.slab(words[e] as number), words, e)
-      if (entry.exchange === traceExchange) return
-      if (entry.passes(filter)) this.add(trace, entry, event, queues, client)
+      const isElsewhere = filter.queue !== undefined && !step.queues.includes(filter.queue)
+      // A message that waits in an exchange is in no queue, but may be on its way to this one.
+      if (isElsewhere && step.exchange === undefined) continue
+      entry ??= new TracedEntry(this.state.arena, words, e)
+      if (entry.exchange === traceExchange) break
+      if (isElsewhere && !trace.messages.has(entry.key())) continue
+      if (entry.passes(filter) && addStep(trace, entry, step)) noted.push(trace)
     }
-  }
-
-  private add(
-    { messages, messagesMax }: Trace,
-    entry: TracedEntry,
-    event: TraceEvent,
-    queues: readonly string[],
-    client: ShardChannel | undefined,
-  ): void {
-    const key = entry.key()
-    let message = messages.get(key)
-    if (message === undefined) {
-      if (messages.size >= messagesMax) return
-      const { bodySize, exchange, messageId, routingKey } = entry
-      message = { key, messageId, exchange, routingKey, bodySize, steps: [] }
-      messages.set(key, message)
+    return () => {
+      for (const trace of noted) removeLastStep(trace, entry as TracedEntry)
     }
-    if (message.steps.length >= stepsMax) return
-    const about =
-      client === undefined
-        ? {}
-        : { connection: client.connection.name, user: client.connection.user }
-    message.steps.push({ at: this.state.clock.wall, event, queues, ...about })
   }
 
   private find(vhost: VhostRecord, name: string): Trace | undefined {
@@ -174,6 +153,28 @@ export class MessageTraces implements TimerOwner {
     if (trace.timer >= 0) this.state.timers.cancel(trace.timer)
     this.traces.delete(trace.id)
   }
+}
+
+/** False if the trace has no room for it. */
+function addStep({ messages, messagesMax }: Trace, entry: TracedEntry, step: TraceStep): boolean {
+  const key = entry.key()
+  let message = messages.get(key)
+  if (message === undefined) {
+    if (messages.size >= messagesMax) return false
+    const { bodySize, exchange, messageId, routingKey } = entry
+    message = { key, messageId, exchange, routingKey, bodySize, steps: [] }
+    messages.set(key, message)
+  }
+  if (message.steps.length >= stepsMax) return false
+  message.steps.push(step)
+  return true
+}
+
+function removeLastStep({ messages }: Trace, entry: TracedEntry): void {
+  const key = entry.key()
+  const steps = messages.get(key)?.steps
+  steps?.pop()
+  if (steps?.length === 0) messages.delete(key)
 }
 
 function statusOf({ endsAt, filter, messagesMax, name, startedAt, vhost }: Trace): TraceStatus {

@@ -322,17 +322,20 @@ export class Publisher {
     row: number,
   ): boolean {
     const { interceptor, place } = this.taps
+    // A message that is published again after a crash was traced before.
+    const queues = (asked & EntryFlag.here) === 0 ? route.traced : undefined
+    const isNew = queues !== undefined && !this.splits.has(channel)
+    const takeBack = isNew ? this.taps.publishing(channel, route.to, words, e) : undefined
     const dispatch = (): boolean => this.dispatch(channel, route, words, e, asked, row)
+    let isSent: boolean
     if (interceptor !== undefined) {
       const isRouted = this.isRouted(channel, route.to, words, e)
       const message = { channel, queues: route.traced ?? [], isRouted, words, e, flags: asked }
-      if (!interceptor.publish(message, dispatch)) return false
-    } else if (!dispatch()) return false
-    // A message that is published again after a crash was traced before.
-    if (route.traced !== undefined && (asked & EntryFlag.here) === 0) {
-      this.taps.published(channel, route.traced, words, e, place)
-    }
-    return true
+      isSent = interceptor.publish(message, dispatch)
+    } else isSent = dispatch()
+    if (isSent && queues !== undefined) this.taps.published(channel, queues, words, e, place)
+    if (!isSent && !this.splits.has(channel)) takeBack?.()
+    return isSent
   }
 
   private dispatchUnusual(

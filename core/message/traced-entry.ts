@@ -1,11 +1,12 @@
 // What a trace has to know of a message: whether its filter lets the message pass, and what tells the
 // message apart from others on every shard that sees it.
 
+import type { Arena } from '../../shared/bus/arena.ts'
 import type { TraceFilter } from '../../shared/bus/trace-commands.ts'
 import type { BasicProperties } from '../../shared/message/properties.ts'
-import { decodeProperties } from '../../shared/message/properties.ts'
 import { fieldOf } from '../../shared/message/value.ts'
 import { hashBytes, hashText, mixHash } from '../../shared/placement.ts'
+import { readContent } from './entry-content.ts'
 import { furtherKeysOf } from './further-keys.ts'
 
 /** A body is told apart by so many of its first bytes, and by its size. */
@@ -17,23 +18,23 @@ export class TracedEntry {
   readonly bodySize: number
   private readonly furtherKeys: readonly string[]
   private readonly properties: BasicProperties
-  private readonly bytes: Buffer
-  private readonly bodyAt: number
+  private readonly bodyStart: Uint8Array
 
-  /** The entry words are at `words[e..]`; the entry begins in `bytes`. */
-  constructor(bytes: Buffer, words: Int32Array, e: number) {
-    const at = words[e + 1] as number
-    const keyAt = at + 1 + (bytes[at] as number)
-    const extraAt = at + (words[e + 2] as number)
-    const extraSize = words[e + 3] as number
-    const propsSize = words[e + 4] as number
-    this.bytes = bytes
-    this.exchange = bytes.toString('utf8', at + 1, keyAt)
-    this.routingKey = bytes.toString('utf8', keyAt + 1, extraAt)
-    this.furtherKeys = furtherKeysOf(bytes, extraAt, extraSize)
-    this.properties = decodeProperties(bytes, extraAt + extraSize, propsSize)
-    this.bodyAt = extraAt + extraSize + propsSize
-    this.bodySize = words[e + 5] as number
+  /** The entry words are at `words[e..]`. */
+  constructor(arena: Arena, words: Int32Array, e: number) {
+    // Each copy of a message, as a delay makes one, may divide its body among slabs at another place.
+    const content = readContent(arena, words, e, comparedBytes)
+    const extraAt = (words[e + 1] as number) + (words[e + 2] as number)
+    this.exchange = content.exchange
+    this.routingKey = content.routingKey
+    this.furtherKeys = furtherKeysOf(
+      arena.slab(words[e] as number),
+      extraAt,
+      words[e + 3] as number,
+    )
+    this.properties = content.properties
+    this.bodyStart = content.body
+    this.bodySize = content.bodySize
   }
 
   get messageId(): string | undefined {
@@ -42,13 +43,12 @@ export class TracedEntry {
 
   /**
    * The message id, or else a hash of the body, with the trace context of OpenTelemetry if there is one.
-   * It stays the same when the message is dead-lettered.
+   * It stays the same when the message is delayed or dead-lettered.
    */
   key(): string {
-    const { bodyAt, bodySize, bytes, messageId } = this
+    const { bodySize, bodyStart, messageId } = this
     if (messageId !== undefined) return messageId
-    const end = Math.min(bytes.length, bodyAt + Math.min(bodySize, comparedBytes))
-    const hash = hashBytes(bytes, bodyAt, end).toString(16)
+    const hash = hashBytes(bodyStart, 0, bodyStart.length).toString(16)
     return `${bodySize}-${hash}-${this.header('traceparent') ?? ''}`
   }
 
@@ -56,10 +56,16 @@ export class TracedEntry {
   passes({ exchange, headers = {}, messageId, oneOf = 1, routingKey }: TraceFilter): boolean {
     if (exchange !== undefined && exchange !== this.exchange) return false
     if (messageId !== undefined && messageId !== this.messageId) return false
-    if (Object.entries(headers).some(([name, value]) => this.header(name) !== value)) return false
+    if (!Object.entries(headers).every(([name, value]) => this.hasHeader(name, value))) return false
     const keys = [this.routingKey, ...this.furtherKeys]
     if (routingKey !== undefined && !keys.some((key) => matches(routingKey, key))) return false
     return oneOf <= 1 || mixHash(hashText(this.key())) % oneOf === 0
+  }
+
+  /** An exchange negates `x-delay` when it delays a message. */
+  private hasHeader(name: string, value: string): boolean {
+    const found = this.header(name)
+    return found === value || (name === 'x-delay' && found === `-${value}`)
   }
 
   private header(name: string): string | undefined {

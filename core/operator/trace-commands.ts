@@ -2,7 +2,7 @@
 // carry the commands out, and the parts are joined.
 
 import type { CommandAnswer, CommandOf, CommandReplies } from '../../shared/bus/commands.ts'
-import type { TracedMessage, TraceStep } from '../../shared/bus/trace-commands.ts'
+import type { TracedMessage, TraceEvent, TraceStep } from '../../shared/bus/trace-commands.ts'
 import type { VhostRecord } from '../../shared/topology/records.ts'
 import type { MessageTraces } from '../dispatch/message-traces.ts'
 import { noTrace } from '../topology/refusals.ts'
@@ -54,13 +54,31 @@ function startOf({ steps }: TracedMessage): number {
 }
 
 function joinMessages(one: TracedMessage, other: TracedMessage): TracedMessage {
-  const steps = [...one.steps, ...other.steps].sort((a, b) => a.at - b.at || rank(a) - rank(b))
+  const own = afterCauses(one.steps, other.steps)
+  const steps = [...own, ...afterCauses(other.steps, one.steps)]
+  steps.sort((a, b) => a.at - b.at || rank(a) - rank(b))
   // A dead letter has another exchange and key than the message that was published.
-  const first = steps[0] !== undefined && other.steps.includes(steps[0]) ? other : one
-  return { ...first, steps }
+  return { ...(steps[0] === own[0] ? one : other), steps }
 }
 
-/** Within a millisecond, a message is published before anything else happens to it. */
+/** A shard reads its clock only when a turn begins, and the clocks of nodes differ: by at most so much, it is assumed. */
+const clockLagMsMax = 1000
+
+/** No step in a queue can be earlier than the step of another shard that has sent the message there. */
+function afterCauses(steps: readonly TraceStep[], others: readonly TraceStep[]): TraceStep[] {
+  return steps.map((step) => {
+    if (step.event in ranks) return step
+    const [queue = ''] = step.queues
+    const causes = others.filter(({ event, queues }) => event in ranks && queues.includes(queue))
+    const cause = causes.find(({ event }) => event === 'released') ?? causes[0]
+    const lagMs = (cause?.at ?? 0) - step.at
+    return lagMs > 0 && lagMs <= clockLagMsMax ? { ...step, at: step.at + lagMs } : step
+  })
+}
+
+/** Within a millisecond, these come before what happens in queues, and in this order. */
+const ranks: Partial<Record<TraceEvent, number>> = { published: -3, delayed: -2, released: -1 }
+
 function rank({ event }: TraceStep): number {
-  return event === 'published' ? 0 : 1
+  return ranks[event] ?? 0
 }

@@ -188,7 +188,7 @@ export class Shard {
       backendQuestions: new BackendQuestions(state, this.fanOuts),
       queues,
       deduplicated,
-      delayed: new DelayedReleases(state, splitting, deduplicated),
+      delayed: new DelayedReleases(state, splitting, deduplicated, taps),
       deduplicating,
       redrives: new Redrives(state, deadLetters),
       timeouts: new DeliveryTimeouts(state, deliveryTimeoutMs),

@@ -54,15 +54,21 @@ export interface TracedMessage {
 export interface TraceStep {
   readonly at: number
   readonly event: TraceEvent
-  /** The queue where it happened; of a publish, all queues that the message went to. */
+  /** The queue where it happened; of a publish or a release, all queues that the message is bound for. */
   readonly queues: readonly string[]
   /** The client that has published the message or got it. */
   readonly connection?: string
   readonly user?: string
+  /** The exchange that has delayed or released the message. */
+  readonly exchange?: string
+  /** When its delay is over. */
+  readonly dueAt?: number
 }
 
 export type TraceEvent =
   | 'published'
+  | 'delayed'
+  | 'released'
   | 'delivered'
   | 'redelivered'
   | 'acknowledged'

@@ -34,4 +34,27 @@ describePage('traces on the management page', (use) => {
     await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
     await row.waitFor({ state: 'detached' })
   })
+
+  it('follow a delayed message to the consumer that waits for it', async () => {
+    const { api, clients } = use()
+    const name = clients.name('later')
+    const channel = await clients.channel()
+    await channel.assertQueue(name)
+    await channel.assertExchange(name, 'fanout', { arguments: { 'x-delayed-exchange': true } })
+    await channel.bindQueue(name, name, '')
+    await consume(channel, name, { noAck: true })
+    await api.put(`/traces/%2F/${name}`, { queue: name })
+    channel.publish(name, '', Buffer.from('soon'), { headers: { 'x-delay': 50 } })
+    const page = await use().open(`traces/%2F/${name}`)
+    await page.locator('.steps').getByText('delivered').waitFor()
+    expect(await page.locator('.steps .stop').allTextContents()).toEqual([
+      expect.stringMatching(`^published${name}`),
+      expect.stringMatching(`^delayed${name} for 50 m`),
+      expect.stringMatching(`^released${name}`),
+      expect.stringMatching(`^delivered${name}`),
+    ])
+    await use().photograph(page, 'trace-delayed')
+    await use().leave()
+    await api.delete(`/traces/%2F/${name}`)
+  })
 })

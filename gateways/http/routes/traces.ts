@@ -97,6 +97,6 @@ function renderMessage({ bodySize, exchange, messageId, routingKey, steps }: Tra
     exchange,
     routing_key: routingKey,
     payload_bytes: bodySize,
-    steps: steps.map(({ at, ...step }) => ({ ...step, timestamp: at })),
+    steps: steps.map(({ at, dueAt, ...step }) => ({ ...step, timestamp: at, due_at: dueAt })),
   }
 }

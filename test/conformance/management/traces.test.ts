@@ -83,6 +83,46 @@ describeBrokers(
       expect(eventsOf(later as Traced).at(-1)).toBe('delivered dead')
     })
 
+    it('tell of the publish first when a consumer waits', async () => {
+      const vhost = await addVhost(use())
+      const channel = await use().channel(await use().connect({ vhost }))
+      const queues = ['a', 'b', 'c', 'd']
+      for (const queue of queues) {
+        await channel.assertQueue(queue)
+        await consume(channel, queue, { noAck: true })
+      }
+      await adminOf(use()).put(`/traces/${vhost}/all`)
+      for (const queue of queues) channel.sendToQueue(queue, Buffer.from(queue))
+      const items = await traced(use(), `/traces/${vhost}/all`, 8)
+      expect(items.map(eventsOf).sort()).toEqual(
+        queues.map((queue) => [`published ${queue}`, `delivered ${queue}`]),
+      )
+    })
+
+    it('follow a message through its delay, whatever they choose it by', async () => {
+      const vhost = await addVhost(use())
+      const channel = await use().channel(await use().connect({ vhost }))
+      await channel.assertExchange('later', 'x-delayed-message', {
+        arguments: { 'x-delayed-type': 'direct' },
+      })
+      for (const queue of ['q', 'other']) await channel.assertQueue(queue)
+      await channel.bindQueue('q', 'later', 'k')
+      await consume(channel, 'q', { noAck: true })
+      const filters = { all: {}, queue: { queue: 'q' }, header: { headers: { 'x-delay': 30 } } }
+      for (const [name, filter] of Object.entries({ ...filters, other: { queue: 'other' } }))
+        await adminOf(use()).put(`/traces/${vhost}/${name}`, filter)
+      channel.publish('later', 'k', Buffer.from('soon'), { headers: { 'x-delay': 30 } })
+      for (const name of Object.keys(filters)) {
+        const items = await traced(use(), `/traces/${vhost}/${name}`, 4)
+        expect(items.map(eventsOf), name).toEqual([
+          ['published q', 'delayed ', 'released q', 'delivered q'],
+        ])
+        const delayed = items[0]?.steps[1] as Step
+        expect(delayed).toMatchObject({ exchange: 'later', due_at: delayed.timestamp + 30 })
+      }
+      expect(await traced(use(), `/traces/${vhost}/other`, 0)).toEqual([])
+    })
+
     it('follow the messages that they are asked for, and no more', async () => {
       const vhost = await addVhost(use())
       const admin = adminOf(use())

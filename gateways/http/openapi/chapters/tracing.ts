@@ -41,6 +41,8 @@ export const tracing: Chapter = {
         fields({
           event: oneOf(
             'published',
+            'delayed',
+            'released',
             'delivered',
             'redelivered',
             'acknowledged',
@@ -54,6 +56,8 @@ export const tracing: Chapter = {
           queues: listOf(text),
           connection: text,
           user: text,
+          exchange: told(text, 'the exchange that has delayed or released the message'),
+          due_at: told(integer, 'when its delay is over'),
         }),
       ),
     }),

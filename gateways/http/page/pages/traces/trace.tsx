@@ -9,7 +9,7 @@ import { link } from '../../app/router.ts'
 import { Arrow } from '../../parts/arrow.tsx'
 import { Name } from '../../parts/name.tsx'
 import { EmptyState, ErrorNotice } from '../../parts/notice.tsx'
-import { bytes, clock, count, counted, seconds } from '../../parts/numbers.ts'
+import { bytes, clock, count, counted, exactDuration, seconds } from '../../parts/numbers.ts'
 import { PageHeader, Section } from '../../parts/section.tsx'
 import { TraceState } from './trace-state.tsx'
 import type { Trace, TracedMessage, TraceStep } from './types.ts'
@@ -105,14 +105,22 @@ function timeBetween(before: TraceStep | undefined, { timestamp }: TraceStep): s
 }
 
 function Step({ step, vhost }: { readonly step: TraceStep; readonly vhost: string }): VNode {
-  const { event, queues, timestamp, user } = step
+  const { due_at: dueAt, event, exchange = '', queues, timestamp, user } = step
   const [queue] = queues
   return (
     <span class="stop">
       {event.replaceAll('_', ' ')}
       <small>
         {queues.length > 1 && counted(queues.length, 'queue')}
-        {queues.length === 0 && 'to no queue'}
+        {queues.length === 0 && dueAt === undefined && 'to no queue'}
+        {dueAt !== undefined && (
+          <>
+            <a href={link('exchanges', vhost, exchange)}>
+              <Name text={exchange} />
+            </a>{' '}
+            for {exactDuration(Math.round(dueAt - timestamp))}
+          </>
+        )}
         {queues.length === 1 && queue !== undefined && (
           <a href={link('queues', vhost, queue)}>
             <Name text={queue} />

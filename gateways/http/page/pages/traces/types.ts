@@ -29,6 +29,9 @@ export interface TraceStep {
   readonly queues: readonly string[]
   readonly connection?: string
   readonly user?: string
+  /** The exchange that delays the message, and until when. */
+  readonly exchange?: string
+  readonly due_at?: number
 }
 
 /** Which messages it follows, in words; also the name of a trace that is made here. */
