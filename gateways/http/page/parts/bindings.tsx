@@ -122,11 +122,17 @@ const removal: Column<Binding> = {
   show: (binding) => <UnbindButton binding={binding} />,
 }
 
-export function UnbindButton({ binding }: { readonly binding: Binding }): VNode | null {
+export function UnbindButton({
+  binding,
+  label = 'Remove',
+}: {
+  readonly binding: Binding
+  readonly label?: string
+}): VNode | null {
   // Every queue is bound to the default exchange, for good.
   if (binding.source === '') return null
   return (
-    <DialogButton label="Remove" title="Remove this binding?" tone="bad">
+    <DialogButton label={label} title="Remove this binding?" tone="bad">
       {(close) => <UnbindForm binding={binding} close={close} />}
     </DialogButton>
   )

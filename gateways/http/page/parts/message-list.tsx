@@ -3,7 +3,7 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Arguments, ReadMessage } from '../api/types.ts'
-import { link } from '../app/router.ts'
+import { trialLink } from '../app/trial-address.ts'
 import { ArgumentList } from './arguments.tsx'
 import { areDeaths, Deaths } from './deaths.tsx'
 import { Name } from './name.tsx'
@@ -116,7 +116,7 @@ function Content({ message, vhost }: MessageProps): VNode {
           />
           <ArgumentList values={properties} />
           {vhost !== undefined && (
-            <a href={wayOf(message, vhost)}>Show by which bindings it came here</a>
+            <a href={trialLink(vhost, message)}>Show by which bindings it came here</a>
           )}
         </div>
         {Object.keys(headers).length > 0 && (
@@ -130,14 +130,4 @@ function Content({ message, vhost }: MessageProps): VNode {
       <Payload body={message} />
     </>
   )
-}
-
-/** The address where the topology shows the way of such a message. */
-function wayOf({ exchange, properties, routing_key: key }: ReadMessage, vhost: string): string {
-  const headers = Object.entries((properties['headers'] ?? {}) as Arguments)
-    .filter(([name, value]) => !name.startsWith('x-') && typeof value !== 'object')
-    .map(([name, value]) => `${name}=${value}`)
-  const query = new URLSearchParams({ vhost, exchange: exchange || 'amq.default', key })
-  if (headers.length > 0) query.set('headers', headers.join(', '))
-  return `${link('topology')}?${query}`
 }

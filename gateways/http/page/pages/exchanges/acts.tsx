@@ -4,7 +4,9 @@ import type { VNode } from 'preact'
 import { remove } from '../../api/live.ts'
 import type { Exchange } from '../../api/types.ts'
 import { go, link } from '../../app/router.ts'
-import { ConfirmButton, DialogButton } from '../../parts/dialog.tsx'
+import { Current } from '../../parts/current.tsx'
+import { useDependants } from '../../parts/dependants.tsx'
+import { ConfirmForm, DialogButton } from '../../parts/dialog.tsx'
 import { FollowLink } from '../../parts/follow-link.tsx'
 import { Name } from '../../parts/name.tsx'
 import { say } from '../../parts/notice.tsx'
@@ -17,11 +19,6 @@ interface Props {
 
 export function ExchangeActs({ exchange, path }: Props): VNode {
   const { internal, name, permissions, vhost } = exchange
-  const removeExchange = async (): Promise<void> => {
-    await remove(path)
-    say(`${name} was deleted.`)
-    go(link('exchanges'))
-  }
   return (
     <>
       {!internal && permissions?.write && (
@@ -32,13 +29,38 @@ export function ExchangeActs({ exchange, path }: Props): VNode {
       {name !== '' && <FollowLink kind="exchange" vhost={vhost} name={name} />}
       {/* Every virtual host has these, for good. */}
       {permissions?.configure && name !== '' && !name.startsWith('amq.') && (
-        <ConfirmButton verb="Delete" question={`Delete ${name}?`} act={removeExchange}>
-          <p>
-            The exchange <Name text={name} /> and its bindings will be lost. Programs that publish
-            to it will fail until it is there again.
-          </p>
-        </ConfirmButton>
+        <DialogButton label="Delete" title={`Delete ${name}?`} tone="bad">
+          {() => (
+            <Current<Marked> path={`${path}?columns=mark`}>
+              {({ mark }) => <DeleteForm exchange={exchange} path={path} mark={mark} />}
+            </Current>
+          )}
+        </DialogButton>
       )}
     </>
+  )
+}
+
+interface Marked {
+  /** A deletion with it spares a later exchange of the same name. */
+  readonly mark: string
+}
+
+function DeleteForm({ exchange: { name }, mark, path }: Props & Marked): VNode | null {
+  const dependants = useDependants(path)
+  if (dependants === undefined) return null
+  const removeExchange = async (): Promise<void> => {
+    await remove(`${path}?mark=${mark}`)
+    say(`${name} was deleted.`)
+    go(link('exchanges'))
+  }
+  return (
+    <ConfirmForm verb="Delete" act={removeExchange}>
+      <p>
+        The exchange <Name text={name} />, the messages that it delays and its bindings will be
+        lost. Programs that publish to it will fail until it is there again.
+      </p>
+      {dependants}
+    </ConfirmForm>
   )
 }

@@ -5,6 +5,7 @@ import { useState } from 'preact/hooks'
 import { change, remove } from '../../api/live.ts'
 import type { Queue } from '../../api/types.ts'
 import { go, link } from '../../app/router.ts'
+import { useDependants } from '../../parts/dependants.tsx'
 import { ConfirmForm, DialogButton } from '../../parts/dialog.tsx'
 import { FollowLink } from '../../parts/follow-link.tsx'
 import { useAct } from '../../parts/form.tsx'
@@ -65,7 +66,8 @@ function PurgeForm({ close, path, queue: { name } }: Props & { close(): void }):
 function DeleteForm({ path, queue: { name } }: Props): VNode {
   const { counts, error, guard } = useCounts(path)
   const [withLater, setWithLater] = useState(false)
-  if (counts === undefined) return <ErrorNotice error={error} />
+  const dependants = useDependants(path)
+  if (counts === undefined || dependants === undefined) return <ErrorNotice error={error} />
   const { consumers, mark } = counts
   const messages = counts.messages_ready + counts.messages_unacknowledged
   const removeQueue = async (): Promise<void> => {
@@ -80,6 +82,7 @@ function DeleteForm({ path, queue: { name } }: Props): VNode {
         lost.
         {consumers > 0 && ` ${counted(consumers, 'consumer')} will be cancelled.`}
       </p>
+      {dependants}
       <label class="check">
         <input type="checkbox" checked={withLater} onChange={() => setWithLater(!withLater)} />
         Also if further messages come until then

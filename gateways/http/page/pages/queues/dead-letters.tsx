@@ -1,166 +1,115 @@
-// The way of a queue's dead letters, drawn from queue to exchange to queue, to where it ends.
+// The way of a queue's dead letters as the broker finds it, drawn from queue to exchange to queue, to where it ends.
 
 import type { ComponentChildren, VNode } from 'preact'
 import { pathOf } from '../../api/client.ts'
 import { useLive } from '../../api/live.ts'
-import type { Binding, Queue } from '../../api/types.ts'
-import { link } from '../../app/router.ts'
+import type { RouteStep, RouteSteps } from '../../api/routes.ts'
+import type { Queue } from '../../api/types.ts'
 import { Arrow } from '../../parts/arrow.tsx'
 import { Name, visible } from '../../parts/name.tsx'
+import { ErrorNotice } from '../../parts/notice.tsx'
 import { counted, exactDuration } from '../../parts/numbers.ts'
+import { RoutePlace } from '../../parts/route-place.tsx'
 import { Section } from '../../parts/section.tsx'
-import type { ExchangeFacts } from '../topology/matching.ts'
-import { matchOf } from '../topology/matching.ts'
 
-type DyingQueue = Pick<Queue, 'name' | 'vhost' | 'type' | 'messages' | 'effective_settings'>
+type DyingQueue = Pick<Queue, 'messages' | 'effective_settings'>
 
-interface HopProps {
-  readonly queue: DyingQueue
-  /** Queues that the way has come through, and this one. */
-  readonly passed: readonly string[]
+interface StepProps {
+  readonly vhost: string
+  readonly steps: readonly RouteStep[]
+  readonly index: number
 }
 
-const fields = 'columns=name,vhost,type,messages,effective_settings'
 /** More ways than these are only counted. */
 const shownWays = 6
+/** The length and the settings of so many queues are asked for. */
+const askedMax = 20
 
 export function QueueDeadLetters({ queue }: { readonly queue: Queue }): VNode | null {
-  if (settingOf(queue, 'dead-letter-exchange') === undefined) return null
+  const { name, vhost } = queue
+  const hasRoute = settingOf(queue, 'dead-letter-exchange') !== undefined
+  const path = `queues/${pathOf(vhost, name)}/dead-letter-route`
+  const { data, error } = useLive<RouteSteps>(hasRoute ? path : undefined, 10)
+  if (!hasRoute) return null
   return (
     <Section title="The way of dead letters">
+      <ErrorNotice error={error} />
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it is scrolled by the keyboard. */}
       <section class="way" tabIndex={0} aria-label="The way of dead letters">
         <span class="stop">
-          <Name text={queue.name} />
+          <Name text={name} />
         </span>
-        <Hop queue={queue} passed={[queue.name]} />
+        {data !== undefined && <Onward vhost={vhost} steps={data.steps} index={0} queue={queue} />}
       </section>
     </Section>
   )
 }
 
-function settingOf({ effective_settings: settings }: DyingQueue, key: string): unknown {
-  return settings?.[key]?.value
+function settingOf(queue: DyingQueue | undefined, key: string): unknown {
+  return queue?.effective_settings?.[key]?.value
 }
 
-/** From a queue to its dead-letter exchange, and on from there. */
-function Hop({ passed, queue }: HopProps): VNode | null {
-  const exchange = settingOf(queue, 'dead-letter-exchange') as string | undefined
-  const routingKey = settingOf(queue, 'dead-letter-routing-key') as string | undefined
-  if (exchange === undefined) return null
-  const why = reasonsOf(queue).join(', ')
-  if (exchange === '') {
-    return (
-      <>
-        <Arrow>{why}</Arrow>
-        {routingKey === undefined ? (
-          <End>the queue that the routing key of the message names</End>
-        ) : (
-          <NextQueue vhost={queue.vhost} name={routingKey} passed={passed} />
-        )}
-      </>
-    )
-  }
+/** All that follows a step. `queue` is the one that it has come to, if that is known. */
+function Onward({
+  index,
+  queue,
+  steps,
+  vhost,
+}: StepProps & { readonly queue: DyingQueue | undefined }): VNode {
+  const next = [...steps.entries()].filter(([, { from }]) => from === index)
+  const isOpen = steps[index]?.depends_on !== undefined
   return (
-    <>
-      <Arrow>{why}</Arrow>
-      <ThroughExchange queue={queue} passed={passed} exchange={exchange} routingKey={routingKey} />
-    </>
-  )
-}
-
-interface ExchangeProps extends HopProps {
-  readonly exchange: string
-  /** Undefined: messages keep theirs. */
-  readonly routingKey: string | undefined
-}
-
-function ThroughExchange({ exchange, passed, queue, routingKey }: ExchangeProps): VNode | null {
-  const path = `exchanges/${pathOf(queue.vhost, exchange)}`
-  const { data: facts, error } = useLive<ExchangeFacts>(`${path}?columns=type,arguments`, 30)
-  const { data: bindings } = useLive<readonly Binding[]>(`${path}/bindings/source`, 30)
-  if (error?.status === 404) {
-    return (
-      <End isBad>
-        There is no exchange <Name text={exchange} />, so dead letters are lost
-      </End>
-    )
-  }
-  if (facts === undefined || bindings === undefined) return null
-  const taken = bindings.filter(
-    (binding) =>
-      routingKey === undefined || matchOf(facts, binding, { routingKey, headers: {} }) !== 'no',
-  )
-  const isKeyed = routingKey === undefined && facts.type !== 'fanout'
-  return (
-    <>
-      <span class="stop exchange">
-        <Name text={exchange} />
-      </span>
-      {taken.length === 0 && (
-        <End isBad>
-          No queue is bound {routingKey !== undefined && <>for the key {visible(routingKey)}</>}, so
-          dead letters are lost
-        </End>
-      )}
-      <span class="ways">
-        {taken.slice(0, shownWays).map((binding) => (
-          <span class="branch" key={`${binding.destination} ${binding.properties_key}`}>
-            <Arrow>
-              {visible(isKeyed ? `if the key matches ${binding.routing_key}` : (routingKey ?? ''))}
-            </Arrow>
-            {binding.destination_type === 'exchange' ? (
-              <span class="stop exchange">
-                <Name text={binding.destination} />
-              </span>
-            ) : (
-              <NextQueue vhost={queue.vhost} name={binding.destination} passed={passed} />
+    <span class="ways">
+      {next.slice(0, shownWays).map(([at, step]) => (
+        <span class="branch" key={`${step.by} ${step.type} ${step.name}`}>
+          <Arrow>
+            {visible(
+              step.by === 'dead_letter' ? reasonsOf(queue).join(', ') : conditionOf(step, isOpen),
             )}
-          </span>
-        ))}
-        {taken.length > shownWays && <End>{taken.length - shownWays} more</End>}
-      </span>
-    </>
+          </Arrow>
+          <Stop vhost={vhost} steps={steps} index={at} />
+        </span>
+      ))}
+      {next.length > shownWays && <End>{next.length - shownWays} more</End>}
+    </span>
   )
 }
 
-interface NextProps {
-  readonly vhost: string
-  readonly name: string
-  readonly passed: readonly string[]
-}
-
-function NextQueue({ name, passed, vhost }: NextProps): VNode {
-  const isCircle = passed.includes(name)
-  const path = isCircle ? undefined : `queues/${pathOf(vhost, name)}?${fields}`
-  const { data: queue, error } = useLive<DyingQueue>(path, 10)
-  if (isCircle) {
-    return (
-      <End>
-        back to <Name text={name} />
-      </End>
-    )
-  }
-  if (error?.status === 404) {
-    return (
-      <End isBad>
-        There is no queue <Name text={name} />, so dead letters are lost
-      </End>
-    )
-  }
+function Stop({ index, steps, vhost }: StepProps): VNode {
+  const step = steps[index] as RouteStep
+  const { dead_letter: death, name, result, text, type } = step
+  const path = `queues/${pathOf(vhost, name)}?columns=messages,effective_settings`
+  const { data: queue } = useLive<DyingQueue>(
+    type === 'queue' && index <= askedMax ? path : undefined,
+    10,
+  )
+  const isLast = steps[index + 1]?.from !== index
+  const isLost = death?.loss !== undefined
   return (
     <>
-      <a class="stop" href={link('queues', vhost, name)}>
-        <Name text={name} />
+      <span class={type === 'exchange' ? 'stop exchange' : 'stop'}>
+        <RoutePlace step={step} vhost={vhost} />
         {queue !== undefined && <small>{counted(queue.messages ?? 0, 'message')}</small>}
-      </a>
-      {queue !== undefined && <Hop queue={queue} passed={[...passed, name]} />}
+        {death?.routing_key !== undefined && <small>key {visible(death.routing_key)}</small>}
+      </span>
+      {(isLost || result === 'full' || (isLast && result !== 'taken')) && (
+        <End isBad={isLost || result === 'full'}>{visible(text)}</End>
+      )}
+      {!isLast && <Onward vhost={vhost} steps={steps} index={index} queue={queue} />}
     </>
   )
+}
+
+/** `isOpen`: whether a dead letter takes this step depends on what it is like. */
+function conditionOf({ bindings, by }: RouteStep, isOpen: boolean): string {
+  if (by === 'alternate') return 'otherwise'
+  const keys = bindings.map((binding) => binding.routing_key).filter((key) => key !== '')
+  return isOpen ? `if it matches ${keys.join(', ')}` : keys.join(', ')
 }
 
 /** Why messages of a queue die. */
-function reasonsOf(queue: DyingQueue): readonly string[] {
+function reasonsOf(queue: DyingQueue | undefined): readonly string[] {
+  if (queue === undefined) return []
   const ttl = settingOf(queue, 'message-ttl')
   const length = settingOf(queue, 'max-length') ?? settingOf(queue, 'max-length-bytes')
   const limit = settingOf(queue, 'delivery-limit')

@@ -3,6 +3,7 @@
 
 import type { Binding } from '../../api/types.ts'
 import { grouped } from './grouped.ts'
+import { lineKey } from './taken.ts'
 import type { Topology } from './vhost-topology.ts'
 
 export interface GraphNode {
@@ -28,9 +29,16 @@ export interface GraphEdge {
   readonly isAlternate?: boolean
 }
 
+/** From a queue to its dead-letter exchange, or to the queue that the default exchange gives its dead letters. */
+export interface DeadLetterEdge {
+  readonly from: string
+  readonly to: string
+}
+
 export interface Graph {
   readonly nodes: readonly GraphNode[]
   readonly edges: readonly GraphEdge[]
+  readonly deadLetters: readonly DeadLetterEdge[]
   /** How many exchanges are left out, since nothing leads from or to them. */
   readonly unused: number
   /** How many exchanges are left out, since others have more messages. */
@@ -53,11 +61,13 @@ const queuesOpened = 300
 
 export function graphOf(topology: Topology, view: View): Graph {
   const all = edgesOf(topology, view.pinned)
-  const wanted = view.filter === '' ? undefined : connected(topology, all, view)
+  const deadLetters = deadLettersOf(topology)
+  const wanted = view.filter === '' ? undefined : connected(topology, all, deadLetters, view)
   const edges =
     wanted === undefined ? all : all.filter(({ from, to }) => wanted.has(from) && wanted.has(to))
   const linked = new Set<string>()
   for (const { from, to } of edges) linked.add(from).add(to)
+  if (wanted === undefined) for (const { to } of deadLetters) linked.add(to)
   const used = [...topology.exchanges.values()]
     .map(({ message_stats: stats, name }) => ({
       id: `e:${name}`,
@@ -84,6 +94,7 @@ export function graphOf(topology: Topology, view: View): Graph {
   return {
     nodes: [...exchanges, ...folded.nodes],
     edges: folded.edges,
+    deadLetters: foldDeadLetters(deadLetters, folded.groupOf),
     unused: topology.exchanges.size - used.length,
     further: used.length - exchanges.length,
   }
@@ -96,7 +107,7 @@ type Edge = Omit<GraphEdge, 'rate'>
  * the one that a message comes to from there.
  */
 function edgesOf(
-  { alternates, exchanges, links, queues }: Topology,
+  { exchanges, links, queues }: Topology,
   pinned: ReadonlySet<string>,
 ): readonly Edge[] {
   const bound = new Set(links.map(({ to }) => to))
@@ -105,11 +116,41 @@ function edgesOf(
     .filter((id) => !bound.has(id) || (pinned.has('e:') && pinned.has(id)))
     .map((id) => ({ from: 'e:', to: id, bindings: [] }))
   const between = links.filter(({ to }) => to.startsWith('e:'))
-  const otherwise = [...alternates]
-    .filter(([, to]) => exchanges.has(to))
-    .map(([from, to]) => ({ from: `e:${from}`, to: `e:${to}`, bindings: [], isAlternate: true }))
+  const otherwise = [...exchanges.values()]
+    .filter(({ alternate_exchange: to }) => to !== undefined && exchanges.has(to))
+    .map(({ alternate_exchange: to, name }) => ({
+      from: `e:${name}`,
+      to: `e:${to}`,
+      bindings: [],
+      isAlternate: true,
+    }))
     .filter(({ from, to }) => !between.some((link) => link.from === from && link.to === to))
   return [...links, ...otherwise, ...unbound]
+}
+
+function deadLettersOf({ exchanges, queues }: Topology): readonly DeadLetterEdge[] {
+  return [...queues.values()].flatMap((queue) => {
+    const { dead_letter_exchange: exchange, dead_letter_routing_key: key, name } = queue
+    if (exchange === undefined || !exchanges.has(exchange)) return []
+    return [
+      {
+        from: `q:${name}`,
+        to: exchange === '' && key !== undefined ? `q:${key}` : `e:${exchange}`,
+      },
+    ]
+  })
+}
+
+/** One line stands for all queues of a group. */
+function foldDeadLetters(
+  edges: readonly DeadLetterEdge[],
+  groupOf: ReadonlyMap<string, string>,
+): readonly DeadLetterEdge[] {
+  const folded = edges.map(({ from, to }) => ({
+    from: groupOf.get(from) ?? from,
+    to: groupOf.get(to) ?? to,
+  }))
+  return [...new Map(folded.map((edge) => [lineKey(edge.from, edge.to), edge])).values()]
 }
 
 function withRate({ exchanges, queues }: Topology, edge: Edge): GraphEdge {
@@ -125,6 +166,7 @@ function withRate({ exchanges, queues }: Topology, edge: Edge): GraphEdge {
 function connected(
   { exchanges, queues }: Topology,
   edges: readonly Edge[],
+  deadLetters: readonly DeadLetterEdge[],
   { filter, pinned }: View,
 ): ReadonlySet<string> {
   const text = filter.toLowerCase()
@@ -135,9 +177,18 @@ function connected(
   const seeds = ids.filter((id) => id.slice(2).toLowerCase().includes(text) || pinned.has(id))
   const sources = grouped(edges, ({ to }) => to)
   const targets = grouped(edges, ({ from }) => from)
+  const onward = grouped([...edges, ...deadLetters], ({ from }) => from)
   const before = reachable(seeds, (id) => sources.get(id)?.map(({ from }) => from))
-  const behind = reachable(seeds, (id) => targets.get(id)?.map(({ to }) => to))
-  return new Set([...before, ...behind])
+  // Dead letters that keep their keys would lead through the default exchange to all queues.
+  const behind = reachable(seeds, (id) =>
+    onward
+      .get(id)
+      ?.map(({ to }) => to)
+      .filter((to) => to !== 'e:'),
+  )
+  // A queue is drawn with the exchange that it hangs on.
+  const hangsOnDefault = targets.get('e:')?.some(({ to }) => behind.has(to))
+  return new Set([...before, ...behind, ...(hangsOnDefault ? ['e:'] : [])])
 }
 
 function reachable(
@@ -150,7 +201,10 @@ function reachable(
   return found
 }
 
-type Part = Pick<Graph, 'nodes' | 'edges'>
+interface Part extends Pick<Graph, 'nodes' | 'edges'> {
+  /** The id of the group that a queue is folded into, by its own. */
+  readonly groupOf: ReadonlyMap<string, string>
+}
 
 function foldQueues(topology: Topology, edges: readonly Edge[], view: View): Part {
   const inbound = grouped(
@@ -167,6 +221,7 @@ function foldQueues(topology: Topology, edges: readonly Edge[], view: View): Par
     return `g:${sources.sort().join(' ')}`
   })
   const nodes: GraphNode[] = []
+  const groupOf = new Map<string, string>()
   const rated = (edge: Edge): GraphEdge => withRate(topology, edge)
   const kept = edges.filter(({ to }) => to.startsWith('e:')).map(rated)
   for (const [key, members] of groups) {
@@ -186,6 +241,7 @@ function foldQueues(topology: Topology, edges: readonly Edge[], view: View): Par
     nodes.push(...[...shown].sort(byName))
     for (const { id } of shown) kept.push(...(inbound.get(id) ?? []).map(rated))
     if (rest.length === 0) continue
+    for (const { id } of rest) groupOf.set(id, key)
     const sum = (read: (node: GraphNode) => number): number =>
       rest.reduce((total, node) => total + read(node), 0)
     const rate = sum((node) => node.rate)
@@ -194,7 +250,7 @@ function foldQueues(topology: Topology, edges: readonly Edge[], view: View): Par
     const sources = inbound.get(rest[0]?.id ?? '') ?? []
     kept.push(...sources.map(({ from }) => ({ from, to: key, rate, bindings: [] })))
   }
-  return { nodes, edges: kept }
+  return { nodes, edges: kept, groupOf }
 }
 
 function byName(one: GraphNode, other: GraphNode): number {

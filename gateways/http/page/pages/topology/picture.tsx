@@ -1,8 +1,7 @@
 // The picture of a topology: lines are drawn, and nodes are links that lie upon them.
 
 import type { VNode } from 'preact'
-import { useMemo } from 'preact/hooks'
-import type { Binding } from '../../api/types.ts'
+import { useEffect, useMemo } from 'preact/hooks'
 import { link } from '../../app/router.ts'
 import { Name } from '../../parts/name.tsx'
 import { counted, rate, shortCount } from '../../parts/numbers.ts'
@@ -10,36 +9,48 @@ import { useRowWindow } from '../../parts/row-window.ts'
 import type { Graph, GraphEdge, GraphNode } from './graph.ts'
 import type { Place } from './layout.ts'
 import { layOut, nodeHeight, nodeWidth, rowStep } from './layout.ts'
+import type { Taken } from './taken.ts'
+import { lineKey } from './taken.ts'
 
 interface Props {
   readonly graph: Graph
   readonly vhost: string
   /** The ways of the message that somebody tries; undefined: nobody tries one. */
-  readonly taken: ReadonlySet<Binding> | undefined
-  /** Ids of the nodes on its ways. */
-  readonly passed: ReadonlySet<string>
+  readonly taken: Taken | undefined
   open(group: string): void
 }
 
 /** Up to so many nodes are all drawn, so that the browser's search finds them. Of more, those in sight are. */
 const wholeMax = 400
 
-export function TopologyPicture({ graph, open, passed, taken, vhost }: Props): VNode {
+export function TopologyPicture({ graph, open, taken, vhost }: Props): VNode {
   const { height, places, width } = useMemo(() => layOut(graph), [graph])
-  const { from, setScroller, to } = useRowWindow(rowStep)
+  const { from, scroller, setScroller, to } = useRowWindow(rowStep)
   const isWhole = graph.nodes.length <= wholeMax
   const [top, bottom] = isWhole ? [0, height] : [from * rowStep, to * rowStep]
-  const isTaken = (edge: GraphEdge): boolean =>
-    edge.bindings.some((binding) => taken?.has(binding)) ||
-    (edge.bindings.length === 0 && passed.has(edge.from) && passed.has(edge.to))
+  const first = [...(taken?.nodes ?? [])].find((id) => id.startsWith('q:'))
+  const firstY = places.get(first ?? '')?.y
+  // Only a new answer moves the picture, and not the rates that move its nodes.
+  useEffect(() => {
+    if (scroller === null || firstY === undefined) return
+    const isInSight =
+      firstY >= scroller.scrollTop && firstY + rowStep <= scroller.scrollTop + scroller.clientHeight
+    if (!isInSight) scroller.scrollTop = firstY - scroller.clientHeight / 2
+  }, [scroller, first])
   const inbound = new Map<string, number>()
   for (const { to } of graph.edges) inbound.set(to, (inbound.get(to) ?? 0) + 1)
-  const lines = graph.edges.flatMap((edge) => {
-    const [from, to] = [places.get(edge.from), places.get(edge.to)]
-    if (from === undefined || to === undefined) return []
-    const isInSight = Math.min(from.y, to.y) <= bottom && Math.max(from.y, to.y) >= top
-    return isInSight ? [{ edge, from, to, key: `${edge.from} ${edge.to}` }] : []
-  })
+  const inSight = <E extends Pick<GraphEdge, 'from' | 'to'>>(edges: readonly E[]) =>
+    edges.flatMap((edge) => {
+      const [from, to] = [places.get(edge.from), places.get(edge.to)]
+      if (from === undefined || to === undefined) return []
+      const isInSight = Math.min(from.y, to.y) <= bottom && Math.max(from.y, to.y) >= top
+      const key = lineKey(edge.from, edge.to)
+      return isInSight ? [{ edge, from, to, key, isTaken: taken?.lines.has(key) === true }] : []
+    })
+  // Lines that are taken lie on top.
+  const lines = inSight(graph.edges).sort(
+    (one, other) => Number(one.isTaken) - Number(other.isTaken),
+  )
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: it is scrolled by the keyboard.
     <section class="scroller topology" ref={setScroller} tabIndex={0} aria-label="Topology">
@@ -48,8 +59,11 @@ export function TopologyPicture({ graph, open, passed, taken, vhost }: Props): V
         style={{ width: `${width}px`, height: `${height}px` }}
       >
         <svg width={width} height={height} aria-hidden="true">
-          {lines.map(({ edge, from, key, to }) => (
-            <Line key={key} edge={edge} from={from} to={to} isTaken={isTaken(edge)} />
+          {lines.map(({ key, ...line }) => (
+            <Line key={key} {...line} />
+          ))}
+          {inSight(graph.deadLetters).map(({ from, isTaken, key, to }) => (
+            <DeadLetterLine key={key} from={from} to={to} isTaken={isTaken} />
           ))}
         </svg>
         {lines
@@ -64,7 +78,7 @@ export function TopologyPicture({ graph, open, passed, taken, vhost }: Props): V
               key={place.node.id}
               place={place}
               vhost={vhost}
-              isPassed={passed.has(place.node.id)}
+              isPassed={taken?.nodes.has(place.node.id) === true}
               open={open}
             />
           ))}
@@ -91,6 +105,22 @@ function Line({ edge, from, isTaken, to }: LineProps): VNode {
       class={`${edge.rate > 0 ? 'moves' : ''} ${isTaken ? 'taken' : ''} ${edge.isAlternate ? 'alternate' : ''}`}
       stroke-width={1 + Math.log10(1 + edge.rate) * 1.8}
     />
+  )
+}
+
+/** It leads back against all other lines, so it runs between the rows, and ends in an arrow. */
+function DeadLetterLine({ from, isTaken, to }: Omit<LineProps, 'edge'>): VNode {
+  const gapY = from.y + (nodeHeight + rowStep) / 2
+  const endY = to.y + nodeHeight * 0.8
+  // It comes to an exchange from the right, and to another queue from the left.
+  const [endX, side] = to.node.kind === 'exchange' ? [to.x + nodeWidth - 4, 1] : [to.x, -1]
+  const turnX = endX + side * (side > 0 ? 72 : 14)
+  const arrowX = endX + side * 8
+  return (
+    <g class={isTaken ? 'dead-letters taken' : 'dead-letters'}>
+      <path d={`M${from.x + 24} ${from.y + nodeHeight}V${gapY}H${turnX}V${endY}H${endX}`} />
+      <polygon points={`${endX},${endY} ${arrowX},${endY - 4} ${arrowX},${endY + 4}`} />
+    </g>
   )
 }
 

@@ -11,11 +11,12 @@ import { PageHeader, Section } from '../../parts/section.tsx'
 import type { Graph } from './graph.ts'
 import { graphOf } from './graph.ts'
 import { TopologyPicture } from './picture.tsx'
-import { headersOf, TrialForm, TrialResult, trialIn } from './trial.tsx'
+import { takenBy } from './taken.ts'
+import { useTrial } from './trial.ts'
+import { TrialAnswer } from './trial-answer.tsx'
+import { TrialForm } from './trial-form.tsx'
 import type { Topology } from './vhost-topology.ts'
 import { topologyOf, useLists } from './vhost-topology.ts'
-import type { Ways } from './ways.ts'
-import { findWays } from './ways.ts'
 
 export function TopologyPage(): VNode | null {
   const vhosts = useVhosts()
@@ -27,16 +28,15 @@ export function TopologyPage(): VNode | null {
     if (wanted !== vhost) chooseVhost(wanted)
     choose({ vhost: '' })
   }, [wanted, vhost])
-  return vhost === undefined ? null : <VhostTopology key={vhost} vhost={vhost} />
+  // The message of a link must not be tried in the virtual host that was chosen before.
+  if (vhost === undefined || wanted !== null) return null
+  return <VhostTopology key={vhost} vhost={vhost} />
 }
 
 function VhostTopology({ vhost }: { readonly vhost: string }): VNode {
   const lists = useLists(vhost)
-  const { bindings, error, exchanges, policies, queues } = lists
-  const topology = useMemo(
-    () => topologyOf(vhost, lists),
-    [vhost, bindings, exchanges, policies, queues],
-  )
+  const { bindings, error, exchanges, queues } = lists
+  const topology = useMemo(() => topologyOf(vhost, lists), [vhost, bindings, exchanges, queues])
   return (
     <>
       <PageHeader
@@ -53,32 +53,36 @@ function VhostTopology({ vhost }: { readonly vhost: string }): VNode {
   )
 }
 
-/** Further queues that a message goes to are only listed. */
-const pinnedMax = 50
+const noIds: ReadonlySet<string> = new Set()
 
 function TopologyView({ topology }: { readonly topology: Topology }): VNode {
   const { query } = route.value
   const filter = query.get('filter') ?? ''
-  const trial = trialIn(query)
-  const { exchange, headers, routingKey } = trial
-  const [opened, setOpened] = useState<ReadonlySet<string>>(new Set())
-  const found = useMemo(
-    () =>
-      exchange === undefined
-        ? undefined
-        : findWays(topology, exchange, { routingKey, headers: headersOf(headers) }),
-    [topology, exchange, headers, routingKey],
-  )
-  const passed = useMemo(() => passedBy(found, exchange), [found, exchange])
+  const { error, isStale, route: answer } = useTrial(topology.vhost, query)
+  const [opened, setOpened] = useState(noIds)
+  const [enters, setEnters] = useState(0)
+  const taken = useMemo(() => answer && takenBy(answer.steps), [answer])
   const graph = useMemo(
-    () => graphOf(topology, { filter, opened, pinned: passed }),
-    [topology, filter, opened, passed],
+    () => graphOf(topology, { filter, opened, pinned: taken?.nodes ?? noIds }),
+    [topology, filter, opened, taken],
   )
   return (
     <>
       <Section title="Where would a message go?">
-        <TrialForm topology={topology} trial={trial} />
-        {found !== undefined && <TrialResult vhost={topology.vhost} ways={found.ways} />}
+        <TrialForm
+          exchanges={[...topology.exchanges.keys()]}
+          query={query}
+          onEnter={() => setEnters(enters + 1)}
+        />
+        <ErrorNotice error={error} />
+        {answer !== undefined && (
+          <TrialAnswer
+            vhost={topology.vhost}
+            route={answer}
+            isStale={isStale}
+            occasion={`${enters} ${query.get('exchange')}`}
+          />
+        )}
       </Section>
       <Section
         title="Exchanges and queues"
@@ -103,25 +107,16 @@ function TopologyView({ topology }: { readonly topology: Topology }): VNode {
           <TopologyPicture
             graph={graph}
             vhost={topology.vhost}
-            taken={found?.taken}
-            passed={passed}
+            taken={taken}
             open={(group) => setOpened(new Set([...opened, group]))}
           />
+        )}
+        {graph.deadLetters.length > 0 && (
+          <p class="quiet">Dotted arrows show where dead letters go.</p>
         )}
       </Section>
     </>
   )
-}
-
-/** The ids of all that the message comes through. */
-function passedBy(found: Ways | undefined, start: string | undefined): ReadonlySet<string> {
-  if (found === undefined) return new Set()
-  return new Set([
-    `e:${start}`,
-    ...found.ways
-      .slice(0, pinnedMax)
-      .flatMap(({ exchanges, queue }) => [...exchanges.map((name) => `e:${name}`), `q:${queue}`]),
-  ])
 }
 
 function leftOut({ further, unused }: Graph, filter: string): string {

@@ -5,23 +5,19 @@ import { pathOf } from '../../api/client.ts'
 import { useLive } from '../../api/live.ts'
 import type { Binding, MessageStats } from '../../api/types.ts'
 import { grouped } from './grouped.ts'
-import type { ExchangeFacts } from './matching.ts'
 
-export interface Exchange extends ExchangeFacts {
+export interface Exchange {
   readonly name: string
-  readonly policy?: string
+  readonly alternate_exchange?: string
   readonly message_stats?: MessageStats
 }
 
 export interface QueueFacts {
   readonly name: string
   readonly messages?: number
+  readonly dead_letter_exchange?: string
+  readonly dead_letter_routing_key?: string
   readonly message_stats?: MessageStats
-}
-
-interface Policy {
-  readonly name: string
-  readonly definition: Readonly<Record<string, unknown>>
 }
 
 /** All bindings between the same two. */
@@ -37,23 +33,20 @@ export interface Topology {
   readonly vhost: string
   readonly exchanges: ReadonlyMap<string, Exchange>
   readonly queues: ReadonlyMap<string, QueueFacts>
-  /** Without those to the default exchange, which every queue has. */
-  readonly bindings: readonly Binding[]
+  /** Without those from the default exchange, which every queue has. */
   readonly links: readonly Link[]
-  /** Where an exchange sends what no binding takes. */
-  readonly alternates: ReadonlyMap<string, string>
 }
 
 const exchangeFields =
-  'name,type,arguments,policy,message_stats.publish_in,message_stats.publish_in_details.rate,message_stats.publish_out_details.rate'
-const queueFields = 'name,messages,message_stats.publish_details.rate'
+  'name,alternate_exchange,message_stats.publish_in,message_stats.publish_in_details.rate,message_stats.publish_out_details.rate'
+const queueFields =
+  'name,messages,dead_letter_exchange,dead_letter_routing_key,message_stats.publish_details.rate'
 
 export interface Lists {
   readonly exchanges: readonly Exchange[] | undefined
   readonly queues: readonly QueueFacts[] | undefined
   readonly bindings: readonly Binding[] | undefined
   readonly links: readonly Link[]
-  readonly policies: readonly Policy[] | undefined
   readonly error: Error | undefined
 }
 
@@ -64,14 +57,12 @@ export function useLists(vhost: string): Lists {
   const bindings = useLive<readonly Binding[]>(`bindings/${path}?implicit=false`, 15)
   // Numbers change all the time, but bindings seldom, and there can be many.
   const links = useMemo(() => linksOf(bindings.data ?? []), [bindings.data])
-  const policies = useLive<readonly Policy[]>(`policies/${path}?columns=name,definition`, 30)
   return {
     exchanges: exchanges.data,
     queues: queues.data,
     bindings: bindings.data,
     links,
-    policies: policies.data,
-    error: exchanges.error ?? queues.error ?? bindings.error ?? policies.error,
+    error: exchanges.error ?? queues.error ?? bindings.error,
   }
 }
 
@@ -89,20 +80,12 @@ function linksOf(bindings: readonly Binding[]): readonly Link[] {
 
 /** Undefined while something is still missing. */
 export function topologyOf(vhost: string, lists: Lists): Topology | undefined {
-  const { bindings, exchanges, links, policies, queues } = lists
-  if (!(bindings && exchanges && policies && queues)) return undefined
-  const definitions = new Map(policies.map(({ definition, name }) => [name, definition]))
-  const alternates = exchanges.flatMap(({ arguments: args, name, policy }) => {
-    const byPolicy = definitions.get(policy ?? '')?.['alternate-exchange']
-    const alternate = args['alternate-exchange'] ?? byPolicy
-    return typeof alternate === 'string' ? [[name, alternate] as const] : []
-  })
+  const { bindings, exchanges, links, queues } = lists
+  if (!(bindings && exchanges && queues)) return undefined
   return {
     vhost,
     exchanges: new Map(exchanges.map((exchange) => [exchange.name, exchange])),
     queues: new Map(queues.map((queue) => [queue.name, queue])),
-    bindings,
     links,
-    alternates: new Map(alternates),
   }
 }

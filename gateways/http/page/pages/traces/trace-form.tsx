@@ -4,9 +4,9 @@ import type { VNode } from 'preact'
 import { pathOf } from '../../api/client.ts'
 import { change } from '../../api/live.ts'
 import { go, link, route } from '../../app/router.ts'
+import { ArgumentsField, argumentsIn } from '../../parts/arguments.tsx'
 import { Form, SelectField, TextField, textIn } from '../../parts/form.tsx'
 import { VhostField } from '../../parts/vhost-field.tsx'
-import { headersOf } from '../topology/trial.tsx'
 import { filterText } from './types.ts'
 
 const times = [
@@ -29,7 +29,7 @@ export function TraceForm(): VNode {
       const text = textIn(fields, name)
       return text === '' ? [] : [[name, text]]
     })
-    const filter = { ...Object.fromEntries(chosen), headers: headersOf(textIn(fields, 'headers')) }
+    const filter = { ...Object.fromEntries(chosen), headers: argumentsIn(fields, 'headers') }
     const [vhost, name] = [textIn(fields, 'vhost'), filterText(filter)]
     await change('PUT', `traces/${pathOf(vhost, name)}`, {
       ...filter,
@@ -44,7 +44,7 @@ export function TraceForm(): VNode {
         {filters.map(([name, label]) => (
           <TextField key={name} label={label} name={name} value={query.get(name) ?? ''} />
         ))}
-        <TextField label="Headers, such as customer=17" name="headers" />
+        <ArgumentsField label="Headers" name="headers" />
         <SelectField label="For how long" name="seconds" options={times} />
       </Form>
     </div>
