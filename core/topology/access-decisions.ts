@@ -2,6 +2,7 @@
 
 import type { CommandOf, VhostPermissions } from '../../shared/bus/commands.ts'
 import type { Refusal } from '../../shared/errors.ts'
+import { nodeLimit } from '../../shared/limit-names.ts'
 import type { UserPasswords } from '../../shared/topology/passwords.ts'
 import {
   hashPassword,
@@ -16,8 +17,9 @@ import { checkSameIds } from '../../shared/topology/same-ids.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { decided, refused, unchanged } from './decision.ts'
+import { tooMany } from './limits.ts'
 import { generatedName } from './names.ts'
-import { limitReached, noSuch, preconditionFailed, protectedVhost } from './refusals.ts'
+import { noSuch, preconditionFailed, protectedVhost } from './refusals.ts'
 import { defaultsFor } from './vhost-defaults.ts'
 
 /** A wrong password is hashed once for each. */
@@ -30,7 +32,9 @@ export function addVhost(context: RegistryContext, op: CommandOf<'addVhost'>): D
   const { vhostCountMax, vhostDefaults } = context.settings
   if (vhostCountMax !== undefined && context.topology.vhosts.size >= vhostCountMax) {
     const limit = `vhost limit of ${vhostCountMax} is reached`
-    return refused(limitReached(`cannot create vhost '${op.name}': ${limit}`))
+    return refused(
+      tooMany(nodeLimit('vhost_max', vhostCountMax), `cannot create vhost '${op.name}': ${limit}`),
+    )
   }
   const id = context.nextId()
   const changes: TopologyChange[] = [

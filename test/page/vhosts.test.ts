@@ -67,7 +67,7 @@ describePage('virtual hosts on the management page', (use) => {
     await page.getByLabel('Channels').fill('30')
     await page.getByRole('button', { name: 'Save' }).click()
     const row = page.getByRole('row', { name })
-    await row.getByRole('cell', { name: '30', exact: true }).waitFor()
+    await row.getByRole('cell', { name: '0 of 30', exact: true }).waitFor()
     await use().photograph(page, 'limits')
     await row.getByRole('button', { name: 'Change limits' }).click()
     await page.getByLabel('Channels').fill('')

@@ -2,7 +2,6 @@
 
 import { setTimeout } from 'node:timers/promises'
 import type { FullConsumer } from '../../../shared/bus/queue-trouble.ts'
-import { fieldOf, textOf } from '../../../shared/message/value.ts'
 import { QueueColumn } from '../../../shared/statistics/columns.ts'
 import type { ConnectionFacts } from '../../host/client-facts.ts'
 import type { Problem } from './problem.ts'
@@ -102,14 +101,17 @@ function withClient(
   problem: Problem,
   backlog: BackloggedQueue,
   consumer: FullConsumer,
-  { connectedAt, containerId, name, properties, user }: ConnectionFacts,
+  { connectedAt, containerId, givenName, name, user }: ConnectionFacts,
 ): Problem {
-  const own = textOf(fieldOf(properties, 'connection_name')) ?? containerId
   // A later connection can have the same name.
   const path = `/api/connections/${encodeURIComponent(name)}?connected_at=${connectedAt}`
   return {
     ...problem,
-    text: sentenceAbout(`Client '${own ?? name}' of user '${user}'`, backlog, consumer),
+    text: sentenceAbout(
+      `Client '${givenName ?? containerId ?? name}' of user '${user}'`,
+      backlog,
+      consumer,
+    ),
     client: { connection: name, user },
     remedy: {
       ...problem.remedy,

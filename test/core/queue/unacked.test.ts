@@ -126,3 +126,14 @@ test('a large table shrinks when all is settled, and can be used again', () => {
     expect(unacked.rows.length).toBeLessThan(100)
   }
 })
+
+test('the newest delivery of each holder is found among those that are not settled', () => {
+  const clock = { now: 0 }
+  const unacked = new Unacked(clock)
+  const ids = [1, 2, 1, 3, 1].map((holder) => {
+    clock.now += 10
+    return unacked.push(0, 0, holder)
+  })
+  settle(unacked, ids[4] as number)
+  expect(Object.fromEntries(unacked.newestTimes(new Set([1, 2, 4])))).toEqual({ 1: 30, 2: 20 })
+})

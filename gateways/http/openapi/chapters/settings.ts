@@ -135,8 +135,15 @@ export const settings: Chapter = {
       'Lists the parameters of a component in a virtual host',
       named('Parameter'),
     ),
-    'GET /parameters/:component/:vhost/:name': shows('Shows a parameter', named('Parameter')),
-    'PUT /parameters/:component/:vhost/:name': sets('Sets a parameter', value, conditional),
+    'GET /parameters/:component/:vhost/:name': shows('Shows a parameter', named('Parameter'), {
+      query: { secrets: told(oneOf('masked'), 'with `********` in place of each secret') },
+    }),
+    'PUT /parameters/:component/:vhost/:name': sets('Sets a parameter', value, {
+      ...conditional,
+      query: {
+        secrets: told(oneOf('masked'), 'keeps the stored secret in place of each `********`'),
+      },
+    }),
     'DELETE /parameters/:component/:vhost/:name': does('Deletes a parameter'),
     'GET /global-parameters': lists('Lists global parameters', named('GlobalParameter')),
     'GET /global-parameters/:name': shows('Shows a global parameter', named('GlobalParameter')),

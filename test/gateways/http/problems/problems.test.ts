@@ -132,7 +132,6 @@ function nodeWithFullConsumer(ready: number, idleMs = 0): WatchedNode {
   node.troubles.set('orders', () => ({
     fullConsumer: { user: 'app', connection: 'a -> b', unacked: 10, idleMs: node.now - since },
   }))
-  node.client = { ...node.client, properties: [['connection_name', textField('billing')]] }
   return node
 }
 

@@ -26,7 +26,12 @@ export class WatchedNode {
   /** What gateways would tell of their connections. */
   held: readonly object[] | Promise<never> = []
   /** What they would tell of any connection that is asked for by its name. */
-  client: object = { name: 'a -> b', user: 'app', connectedAt: 7, properties: [] }
+  private readonly client: object = {
+    name: 'a -> b',
+    user: 'app',
+    connectedAt: 7,
+    givenName: 'billing',
+  }
   /** What shards would tell, by the name of a queue. */
   readonly troubles: Map<string, () => QueueTrouble> = new Map()
   private readonly topology: Topology = new Topology(noBindingTables)
