@@ -97,7 +97,7 @@ export function deletionRefusal(
   // A stream counts only what is committed, and keeps what it has delivered.
   const isEmpty = queue instanceof MessageQueue && queue.readyCount() + queue.unackedCount === 0
   if (withLater || isEmpty || queue.counts.published === mark.published) return undefined
-  return changed('further messages have come since those of the queue were counted')
+  return changed('further messages have come since the queue was counted')
 }
 
 export function messageId(epoch: string, position: number): string {

@@ -89,8 +89,8 @@ describePage(
       await channel.assertQueue(name, { arguments: { [script]: script } })
       await channel.bindQueue(name, name, name)
       const death = { queue: name, exchange: name, 'routing-keys': [name], count: 1, time: 1 }
-    const headers = { [script]: script, 'x-death': [{ ...death, reason: 'expired' }] }
-    const options = { headers, messageId: name, type: script }
+      const headers = { [script]: script, 'x-death': [{ ...death, reason: 'expired' }] }
+      const options = { headers, messageId: name, type: script }
       for (const body of [
         script,
         Buffer.from('c328a0ff80', 'hex'),
@@ -124,8 +124,14 @@ describePage(
         await use().check(page, `hostile-${picture}`)
       }
       await check('queue')
+      await page.getByLabel('Search all messages').fill(name)
+      await page.keyboard.press('Enter')
+      await page.getByRole('button', { name: /^Delete \d match/ }).click()
+      await page.locator('dialog form').waitFor()
+      await check('matches')
+      await page.keyboard.press('Escape')
       await page.getByText('Purge', { exact: true }).click()
-      await page.locator('dialog').waitFor()
+      await page.locator('dialog form').waitFor()
       await check('dialog')
       const { body: connections } = await api.get(`/vhosts/${path}/connections?search=amqp`)
       const client = encodeURIComponent(connections[0].name)

@@ -182,7 +182,12 @@ async function runJob(call: Call, at: string, body: object, done = 'moved'): Pro
     return value === undefined ? undefined : countOf(value)
   })
   const chosen = { search: call.option('search'), ids: call.has('id') ? call.all('id') : undefined }
-  let job = (await call.api.post(at, { ...chosen, ...body, count, rate })) as Item
+  // An older broker would ignore these and take all messages. It has no marks, so this request fails there.
+  const { mark } =
+    (chosen.search ?? chosen.ids) === undefined
+      ? ({} as Item)
+      : await call.api.item(at.replace(/[^/]+$/, 'mark'))
+  let job = (await call.api.post(at, { ...chosen, ...body, mark, count, rate })) as Item
   const { action } = job
   if (typeof job['shovel'] === 'string') {
     await awaitShovel(call, job['shovel'])

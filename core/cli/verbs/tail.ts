@@ -68,6 +68,21 @@ async function tailQueue(call: Call, name: string, feed: MessageFeed): Promise<v
   // What has consumers hardly ever waits. To see it pass, one has to be an administrator.
   const isWaiting = numberAt(queue, 'consumers') === 0
   if (!isWaiting && (await isAdministrator(call))) return followDeliveries(call, name, feed)
+  try {
+    await followWaiting(call, name, numberAt(queue, 'messages_ready'), feed)
+  } catch (error) {
+    // A mark ends with a takeover, or when its queue is declared again.
+    if (!(error instanceof RefusedError && error.status === 412)) throw error
+    await tailQueue(call, name, feed)
+  }
+}
+
+async function followWaiting(
+  call: Call,
+  name: string,
+  waiting: number,
+  feed: MessageFeed,
+): Promise<void> {
   const at = path`/queues/${call.vhost}/${name}/peek`
   const peek = (query: Readonly<Record<string, unknown>>): Promise<Item> => {
     const given = Object.entries(query).filter(([, value]) => value !== undefined)
@@ -76,7 +91,6 @@ async function tailQueue(call: Call, name: string, feed: MessageFeed): Promise<v
   }
   // Positions count up from the first message that the queue ever had.
   const [first] = itemsOf((await peek({ count: 1 }))['items'])
-  const waiting = numberAt(queue, 'messages_ready')
   let query: Item = { from: Number(first?.['position'] ?? 0) + Math.max(0, waiting - lastShown) }
   while (!feed.ended.aborted) {
     const { items, mark, next } = await peek({ ...query, count: batch })

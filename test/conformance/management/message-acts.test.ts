@@ -242,6 +242,20 @@ describeBrokers(
       expect(await drain(channel, queue)).toEqual(['7a', '1b', '0a', '0b', '0c'])
     })
 
+    it('are followed by `warren tail` whatever their priority', async () => {
+      const { publish, queue } = await setUp({ maxPriority: 9 })
+      await publish(['high'], { priority: 9 })
+      const port = String(use().broker.portOf('http'))
+      const login = ['--user', 'guest', '--password', 'guest', '--port', port]
+      const tail = runWarren(['tail', queue, '--count', '3', ...login])
+      await eventually('it prints', () => tail.output().includes('high'))
+      await publish(['low'])
+      await eventually('it prints the next', () => tail.output().includes('low'))
+      await publish(['new'], { priority: 5 })
+      await tail.exited
+      expect(tail.output()).toMatch(/^.* high\n.* low\n.* new\n$/)
+    })
+
     it('keep all digits of whole numbers in headers', async () => {
       const { api, path, queue } = await setUp()
       const headers = '{"id":9007199254740993,"in":[-9223372036854775807,1152921504606847000]}'

@@ -38,7 +38,7 @@ export function useCounts(path: string): Counted {
     } catch (thrown) {
       if (!(thrown instanceof RequestError && thrown.status === 412)) throw thrown
       await count()
-      throw new Error(`${thrown.message} The queue was counted again.`)
+      throw new Error(`${thrown.message} The number above is new.`)
     }
   }
   return { counts, error, guard }
