@@ -84,7 +84,7 @@ function tell(
   if (consumer.arguments.length > 0) budget.charge(pack(consumer.arguments).length, 0)
   const { exclusive, noAck, prefetch, tag, timeoutMs } = consumer
   const waits = (consumer.blocked & Block.waiting) !== 0
-  const { name, user } = connectionOf(consumer)
+  const { givenName, name, user } = connectionOf(consumer)
   return {
     tag,
     vhost: record.vhost.name,
@@ -99,6 +99,7 @@ function tell(
     timeoutMs: timeoutMs ?? record.settings.consumerTimeoutMs,
     user,
     connection: name,
+    givenName,
     channel: (consumer.channel as ShardChannel).number,
   }
 }

@@ -146,7 +146,7 @@ export function unsettled(
   for (const end of state.ends) {
     for (const channel of end.channels) {
       if (channel === undefined) continue
-      const { unacked } = channel
+      const { connection, number, unacked } = channel
       for (const slot of unacked.slots()) {
         const holder = state.holders.get(unacked.holders[slot] as number)
         if (holder?.queue !== queue) continue
@@ -156,6 +156,7 @@ export function unsettled(
           ...describe(state, queue, row, unacked.positions[slot] as number, bytes, budget),
           consumerTag: holder instanceof Consumer ? holder.tag : undefined,
           heldMs: state.clock.now - (unacked.times[slot] as number),
+          holder: { connection: connection.name, givenName: connection.givenName, channel: number },
         })
       }
     }

@@ -47,7 +47,7 @@ export function subscriptionTag(id: number): string {
 
 /** A subscription of the stream protocol, as a consumer of its stream. */
 function consumerOf(subscription: SubscriptionFacts): ListedConsumer {
-  const { connection, id, properties, stream, user, vhost } = subscription
+  const { connection, givenName, id, properties, stream, user, vhost } = subscription
   return {
     tag: subscriptionTag(id),
     vhost,
@@ -61,6 +61,7 @@ function consumerOf(subscription: SubscriptionFacts): ListedConsumer {
     status: activityOf(subscription),
     user,
     connection,
+    givenName,
   }
 }
 

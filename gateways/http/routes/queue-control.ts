@@ -7,6 +7,7 @@ import type { Api, Query } from '../api.ts'
 import { answerDone, bodyOf, queryOf } from '../api.ts'
 import { badRequest } from '../api-error.ts'
 import { booleanOf, shortTextOf, textOf } from '../body-fields.ts'
+import { connectionDetails } from '../clients/connection-json.ts'
 import type { Json } from '../lists/list.ts'
 import { contentToJson } from '../messages/content-json.ts'
 import { markedStatus, olderRelease } from '../messages/marks.ts'
@@ -109,6 +110,8 @@ function renderPeeked(message: PeekedMessage, isBase64: boolean): Json {
     acquired_count: message.acquiredCount,
     consumer_tag: message.consumerTag,
     held_ms: message.heldMs,
+    connection_details: message.holder && connectionDetails(message.holder),
+    channel_number: message.holder?.channel,
     ...contentToJson(message, isBase64),
   }
 }

@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact'
 import { useLive } from '../../api/live.ts'
-import type { Consumer, Queue, ReadMessage } from '../../api/types.ts'
+import type { Channel, Queue, ReadMessage } from '../../api/types.ts'
 import { ClientLink } from '../../parts/client-link.tsx'
 import type { Column } from '../../parts/columns.ts'
 import { Name } from '../../parts/name.tsx'
@@ -14,12 +14,14 @@ interface HeldMessage extends ReadMessage {
   /** Missing if somebody has got it one by one. */
   readonly consumer_tag?: string
   readonly held_ms: number
+  readonly connection_details?: Channel['connection_details']
+  readonly channel_number?: number
 }
 
 interface Holder {
+  /** A tag is unique only within its channel. */
+  readonly key: string
   readonly tag: string
-  /** The name of its connection; undefined if the broker does not tell. */
-  readonly connection: string | undefined
   readonly messages: number
   readonly longestMs: number
   /** The one that it has had for the longest time. */
@@ -40,7 +42,10 @@ const columns: readonly Column<Holder>[] = [
     field: 'connection',
     title: 'Connection',
     width: 160,
-    show: ({ connection }) => connection && <ClientLink to="connections" name={connection} />,
+    show: ({ oldest: { connection_details: details } }) =>
+      details && (
+        <ClientLink to="connections" name={details.name} givenName={details.user_provided_name} />
+      ),
   },
   {
     field: 'messages',
@@ -87,33 +92,25 @@ export function QueueUnacked({ path, queue }: Props): VNode | null {
     >
       <Table
         label="Who holds messages"
-        items={holdersOf(data.items, queue.consumer_details ?? [])}
+        items={holdersOf(data.items)}
         columns={columns}
-        keyOf={({ tag }) => tag}
+        keyOf={({ key }) => key}
       />
     </Section>
   )
 }
 
 /** Who has held one for the longest time comes first. */
-function holdersOf(
-  messages: readonly HeldMessage[],
-  consumers: readonly Consumer[],
-): readonly Holder[] {
-  const connections = new Map(
-    consumers.map(({ channel_details: channel, consumer_tag: tag }) => [
-      tag,
-      channel.connection_name,
-    ]),
-  )
+function holdersOf(messages: readonly HeldMessage[]): readonly Holder[] {
   const holders = new Map<string, Holder>()
   for (const message of messages) {
     const { consumer_tag: tag = '', held_ms: ms } = message
-    const known = holders.get(tag) ?? { messages: 0, longestMs: -1, oldest: message }
+    const key = JSON.stringify([message.connection_details?.name, message.channel_number, tag])
+    const known = holders.get(key) ?? { messages: 0, longestMs: -1, oldest: message }
     const isLonger = ms > known.longestMs
-    holders.set(tag, {
+    holders.set(key, {
+      key,
       tag,
-      connection: connections.get(tag),
       messages: known.messages + 1,
       longestMs: isLonger ? ms : known.longestMs,
       oldest: isLonger ? message : known.oldest,
