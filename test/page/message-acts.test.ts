@@ -115,7 +115,7 @@ describePage('acts on messages', (use) => {
     await page.getByText('its 4 messages').waitFor()
     use().expectComplaint('412')
     await use().check(page, 'queue-delete')
-    await page.getByLabel('Also if further messages come').check()
+    await page.getByLabel('Also delete messages that come').check()
     await publish(1)
     await confirm(page, 'Delete')
     await eventually('it is gone', async () => {

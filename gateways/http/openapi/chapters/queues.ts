@@ -24,8 +24,20 @@ const truncate = told(integer, 'how many bytes of each body to give')
 const configures = 'permission to configure the queue'
 const reads = 'permission to read the queue'
 
-const positions = told(listOf(integer), 'only these messages, as `peek` tells their positions')
+const search = told(
+  text,
+  'only messages that have this text, whatever its case, in the body, the routing key, a property or a header',
+)
+const mark = told(text, 'only the messages that waited when `peek` or `mark` gave this mark')
+const hasChanged = { 412: 'The queue is no longer as `mark` or `ids` say, and nothing was done' }
 const jobOptions: Readonly<Record<string, Schema>> = {
+  ids: told(listOf(text), 'only these messages, as `peek` tells their ids; all have to wait still'),
+  positions: told(
+    listOf(integer),
+    'whichever messages are at these positions; a restart gives positions out again',
+  ),
+  search,
+  mark,
   rate: told(integer, 'how many messages a second; without it, as many as possible'),
   count: told(integer, 'how many messages in all'),
   from: told(integer, 'the position to begin at, as `next` in an earlier answer'),
@@ -41,7 +53,10 @@ const content = {
 }
 
 const peekOptions: Readonly<Record<string, Schema>> = {
-  count: told(integer, 'how many messages (50)'),
+  count: told(integer, 'how many messages (50); with `search`, 0 only counts the matches'),
+  search,
+  mark,
+  after: told(text, 'only messages that have come after this mark'),
   from: told(
     integer,
     'the position to begin at, as `next` in the answer before; in a stream an offset, and a negative one counts from the end',
@@ -109,6 +124,7 @@ export const queues: Chapter = {
       {
         items: listOf(
           fields({
+            id: told(text, 'never names another message; only of those that wait'),
             position: integer,
             offset: told(integer, 'in a stream, in place of the position'),
             arrived_at: told(integer, 'in a stream, in milliseconds since 1970'),
@@ -120,14 +136,23 @@ export const queues: Chapter = {
           }),
         ),
         next: told(integer, 'where the next page begins; missing on the last one'),
+        mark: told(text, 'stands for all messages that waited when the first page was asked for'),
+        messages_ready: told(integer, 'how many these are'),
         messages_on_disk: integer,
+        scanned: told(integer, 'how many messages this step of a search has looked into'),
+        matches: told(integer, 'how many of them have the text'),
         first_offset: told(orNull(integer), 'of a stream; null if it is empty'),
         last_offset: orNull(integer),
       },
       ['items'],
     ),
     MoveProgress: fields({
+      action: told(
+        oneOf('redrive', 'move', 'delete'),
+        'missing if there was no job since the last restart or takeover',
+      ),
       running: flag,
+      stopped: told(flag, 'whether somebody has ended it early'),
       moved: integer,
       skipped: integer,
       skipped_because: told(
@@ -158,13 +183,34 @@ export const queues: Chapter = {
       query: {
         'if-empty': told(flag, 'only if it has no messages'),
         'if-unused': told(flag, 'only if it has no consumers'),
+        mark: told(text, 'only if it is the queue of this mark, and has no later messages'),
+        'with-later': told(flag, 'with `mark`: also if it has later messages'),
       },
+      refusals: hasChanged,
       rights: configures,
     }),
     'GET /queues/:vhost/:queue/bindings': lists('Lists the bindings of a queue', named('Binding')),
-    'DELETE /queues/:vhost/:queue/contents': does('Deletes the messages that wait in a queue', {
+    'DELETE /queues/:vhost/:queue/contents': {
+      summary: 'Deletes the messages that wait in a queue',
+      query: { mark },
+      answers: {
+        200: allFields({ messages: told(integer, 'with `mark`: how many were deleted') }),
+        204: undefined,
+      },
+      refusals: hasChanged,
       rights: reads,
-    }),
+    },
+    'GET /queues/:vhost/:queue/mark': {
+      summary: 'Counts the messages of a queue now, and gives a mark that stands for them',
+      answers: {
+        200: allFields({
+          mark: text,
+          messages_ready: integer,
+          messages_unacknowledged: integer,
+          consumers: integer,
+        }),
+      },
+    },
     'POST /queues/:vhost/:queue/get': {
       summary: 'Takes messages from a queue',
       description:
@@ -190,12 +236,14 @@ export const queues: Chapter = {
       summary: 'Shows messages without taking them',
       query: peekOptions,
       answers: { 200: named('PeekedMessages') },
+      refusals: hasChanged,
       rights: reads,
     },
     'POST /queues/:vhost/:queue/peek': {
       summary: 'Shows messages without taking them',
       body: fields(peekOptions),
       answers: { 200: named('PeekedMessages') },
+      refusals: hasChanged,
       rights: reads,
     },
     'GET /queues/:vhost/:queue/tail': {
@@ -239,10 +287,10 @@ export const queues: Chapter = {
       body: fields({
         ...jobOptions,
         to: told(oneOf('queue', 'exchange'), 'back to the queue, or to the exchange before it'),
-        positions,
         keep_deaths: told(flag, 'whether they keep the headers that tell of their death'),
       }),
       answers: { 200: named('MoveProgress') },
+      refusals: hasChanged,
       rights: `${reads} and to write to the exchanges that messages go through`,
     },
     'GET /queues/:vhost/:queue/redrive': progress('Shows how far the last job of a queue has come'),
@@ -257,7 +305,6 @@ export const queues: Chapter = {
             text,
             'another broker, or `amqp:///vhost`; a shovel moves the messages there, which needs the tag policymaker',
           ),
-          positions,
         },
         ['destination'],
       ),
@@ -268,13 +315,15 @@ export const queues: Chapter = {
           messages: integer,
         }),
       },
+      refusals: hasChanged,
       rights: `${reads} and to write to the default exchange`,
     },
     'GET /queues/:vhost/:queue/move': progress('Shows how far the last job of a queue has come'),
     'DELETE /queues/:vhost/:queue/move': progress('Ends the job of a queue'),
     'POST /queues/:vhost/:queue/delete-messages': {
-      summary: 'Deletes single messages',
-      body: fields({ positions }, ['positions']),
+      summary: 'Deletes the messages that ids, a search or positions name',
+      body: fields(jobOptions),
+      refusals: hasChanged,
       answers: { 200: named('MoveProgress') },
       rights: reads,
     },

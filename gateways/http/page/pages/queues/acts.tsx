@@ -85,7 +85,7 @@ function DeleteForm({ path, queue: { name } }: Props): VNode {
       {dependants}
       <label class="check">
         <input type="checkbox" checked={withLater} onChange={() => setWithLater(!withLater)} />
-        Also if further messages come until then
+        Also delete messages that come from now on
       </label>
     </ConfirmForm>
   )
