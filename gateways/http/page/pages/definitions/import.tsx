@@ -67,7 +67,7 @@ export function ImportSection(): VNode {
   }
   return (
     <Section title="Import">
-      <div inert={isRunning} onChange={forget}>
+      <div class="form" inert={isRunning} onChange={forget}>
         <Form verb="Show what would change" act={show}>
           <FileField
             label="Definitions file"
