@@ -114,6 +114,16 @@ describePage('links on the management page', (use) => {
     await page.locator('dialog [type=submit]').click()
     await page.locator(status).getByText('nothing listens on that port').waitFor()
     await use().photograph(page, 'mqtt-bridges')
+    await page.locator('button:text("Change")').click()
+    const topics = page.locator('dialog').getByLabel('Topics')
+    await topics.fill(`${await topics.inputValue()}\nalarms/# out 2`)
+    await page.locator('dialog [type=submit]').click()
+    await page.locator('dialog').waitFor({ state: 'detached' })
+    const { body } = await site.api.get(`/parameters/mqtt-bridge/${site.vhost}/cloud`)
+    expect(body.value).toMatchObject({
+      uri: 'mqtt://guest:guest@127.0.0.1:1',
+      topics: ['sensors/# out 1', 'commands/# in 1', 'alarms/# out 2'],
+    })
     await use().go(page, '')
     await page.locator('.problems li', { hasText: site.vhost }).getByText('Look at it').click()
     await restartAndDelete(page, 'No bridge runs.')
