@@ -144,7 +144,11 @@ describePage(
           .waitFor()
         await check(picture)
       }
-      // It would still ask for the trace.
+      await use().go(page, `exchanges/${path}/${path}`)
+      await page.getByText('Delete', { exact: true }).click()
+      await page.locator('dialog .dependants').waitFor()
+      await check('dependants')
+      // It would still ask for the exchange.
       await use().leave()
       await device.endAsync()
       await connection.close()
