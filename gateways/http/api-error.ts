@@ -4,27 +4,24 @@ import type { PeerError, Refusal } from '../../shared/errors.ts'
 import { plainTextOf, ReplyCode } from '../../shared/errors.ts'
 import { wrongValue } from '../../shared/message/wrong-value.ts'
 
-/** What the field `reason` of an answer has: a text, or the parts of one of RabbitMQ's error terms. */
-export type ErrorReason = string | readonly string[]
-
 export class ApiError extends Error {
   readonly status: number
   /** The field `error` of the body. */
   readonly error: string
-  readonly reason: ErrorReason
+  readonly reason: string
   /** Headers that the answer has in addition to the usual ones. */
   readonly headers: Readonly<Record<string, string>>
 
   constructor(
     status: number,
     error: string,
-    reason: ErrorReason,
+    reason: string,
     headers: Readonly<Record<string, string>> = {},
   ) {
     // Nobody reads the stack of a refusal, and to capture it is costly in a flood of wrong logins.
     const { stackTraceLimit } = Error
     Error.stackTraceLimit = 0
-    super(String(reason))
+    super(reason)
     Error.stackTraceLimit = stackTraceLimit
     this.status = status
     this.error = error
@@ -33,7 +30,7 @@ export class ApiError extends Error {
   }
 }
 
-export function badRequest(reason: ErrorReason): ApiError {
+export function badRequest(reason: string): ApiError {
   return new ApiError(400, 'bad_request', reason)
 }
 

@@ -28,14 +28,14 @@ export function requireTexts<K extends string>(
   return fields as Readonly<Record<K, string>>
 }
 
-export function booleanOf(value: unknown, preset: boolean, field = 'given'): boolean {
+export function booleanOf(value: unknown, preset: boolean, field: string): boolean {
   if (value === undefined) return preset
   if (value === true || value === 'true') return true
   if (value === false || value === 'false') return false
   throw wrongField(field, 'true or false', value)
 }
 
-export function integerOf(value: unknown, field = 'given'): number {
+export function integerOf(value: unknown, field: string): number {
   if (typeof value === 'number') return Math.trunc(value)
   if (typeof value === 'string' && /^[+-]?\d+$/.test(value)) return Number(value)
   throw wrongField(field, 'a whole number', value)

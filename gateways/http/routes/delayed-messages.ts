@@ -141,10 +141,10 @@ async function listQueryOf(
 ): Promise<ListQuery> {
   await api.memory.claimBeforeReading('largeMessageReads', reply)
   const { encoding = 'auto', from, limit = limitPreset, search, truncate } = queryOf(request)
-  if (integerOf(limit) < 0) throw badRequest('limit must not be negative')
+  if (integerOf(limit, 'limit') < 0) throw badRequest('limit must not be negative')
   const options = {
-    limit: integerOf(limit),
-    bytes: truncate === undefined ? undefined : integerOf(truncate),
+    limit: integerOf(limit, 'limit'),
+    bytes: truncate === undefined ? undefined : integerOf(truncate, 'truncate'),
     after: placesOf(textOf(from, 'from')),
     search: shortTextOf(search, 'search'),
   }

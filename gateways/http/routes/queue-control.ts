@@ -40,7 +40,7 @@ export function addQueueControlRoutes(server: FastifyInstance, api: Api): void {
     await api.memory.claimBeforeReading('largeMessageReads', reply)
     const name = queueNameOf(api, request)
     await api.checkAccess(request, 'queue', name.queue, 'read')
-    const from = countOf(queryOf(request)['from']) ?? 0
+    const from = countOf(queryOf(request)['from'], 'from') ?? 0
     if (queueOf(api, request).type === 'stream') return tailStream(api, name, from)
     const { items, next } = await api.command({ op: 'tailQueue', ...name, from })
     return { items: items.map(renderTailed), next }
@@ -72,7 +72,7 @@ async function peek(
   if (queueOf(api, request).type === 'stream') return peekStream(api, name, options)
   if (options['since'] !== undefined) throw badRequest('only a stream can be read since a time')
   const isBase64 = wantsBase64(options['encoding'] ?? 'auto')
-  const unacked = booleanOf(options['unacked'], false)
+  const unacked = booleanOf(options['unacked'], false, 'unacked')
   const search = shortTextOf(options['search'], 'search') || undefined
   const [mark, after] = [textOf(options['mark'], 'mark'), textOf(options['after'], 'after')]
   const isNarrowed = (search ?? mark ?? after) !== undefined
@@ -85,9 +85,9 @@ async function peek(
     search,
     mark,
     after,
-    from: countOf(options['from']),
-    count: countOf(options['count']),
-    bytes: countOf(options['truncate']),
+    from: countOf(options['from'], 'from'),
+    count: countOf(options['count'], 'count'),
+    bytes: countOf(options['truncate'], 'truncate'),
   })
   if (isNarrowed && found.mark === undefined) throw olderRelease()
   return {

@@ -124,8 +124,8 @@ async function moveByShovel(
   return { shovel: name, messages }
 }
 
-export function countOf(value: unknown): number | undefined {
-  return value === undefined ? undefined : integerOf(value)
+export function countOf(value: unknown, field: string): number | undefined {
+  return value === undefined ? undefined : integerOf(value, field)
 }
 
 /** The messages that the body of a request names. Whatever is given and names none is refused: it must not mean all. */
@@ -147,9 +147,9 @@ async function messagesOf(api: Api, name: QueueName, json: Query): Promise<JobMe
     positions: positions?.map((each) => integerOf(each, 'positions')),
     search: search as string | undefined,
     mark,
-    rate: countOf(rate),
-    count: countOf(count),
-    from: countOf(from),
+    rate: countOf(rate, 'rate'),
+    count: countOf(count, 'count'),
+    from: countOf(from, 'from'),
   }
 }
 

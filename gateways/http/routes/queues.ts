@@ -122,7 +122,7 @@ function addQueueDeclarations(server: FastifyInstance, api: Api): void {
       const { name, vhost } = queueOf(api, request)
       const query = queryOf(request)
       const mark = textOf(query['mark'], 'mark')
-      const withLater = booleanOf(query['with-later'], false)
+      const withLater = booleanOf(query['with-later'], false, 'with-later')
       if (mark !== undefined) await markedStatus(api, { vhost: vhost.name, queue: name })
       await session.ask<'queueDelete'>({
         op: 'queueDelete',

@@ -78,8 +78,8 @@ export function addStreamContentRoutes(server: FastifyInstance, api: Api): void 
       op: 'resetOffset',
       ...stream,
       name: shortTextOf(fields.name, 'name'),
-      next: integerOf(fields.next_offset),
-      expected: integerOf(fields.expected),
+      next: integerOf(fields.next_offset, 'next_offset'),
+      expected: integerOf(fields.expected, 'expected'),
       id: countIn(json, 'stream_id'),
     })
     return answerDone(reply)
@@ -88,10 +88,10 @@ export function addStreamContentRoutes(server: FastifyInstance, api: Api): void 
 
 /** What `peek` answers for a stream. The caller has checked the permission. */
 export async function peekStream(api: Api, stream: StreamName, options: Query): Promise<Json> {
-  if (booleanOf(options['unacked'], false))
+  if (booleanOf(options['unacked'], false, 'unacked'))
     throw badRequest('a stream keeps no unacknowledged messages apart: peek at their offsets')
   const isBase64 = wantsBase64(options['encoding'] ?? 'auto')
-  const from = options['from'] === undefined ? undefined : integerOf(options['from'])
+  const from = options['from'] === undefined ? undefined : integerOf(options['from'], 'from')
   const found = await api.command({
     op: 'peekStream',
     ...stream,
@@ -150,7 +150,7 @@ async function subscriptionsOf(
 }
 
 function countIn(fields: Query, name: string): number | undefined {
-  const count = fields[name] === undefined ? undefined : integerOf(fields[name])
+  const count = fields[name] === undefined ? undefined : integerOf(fields[name], name)
   if (count !== undefined && count < 0) throw badRequest(`${name} must not be negative`)
   return count
 }

@@ -115,6 +115,7 @@ const cases: readonly [request: string, body: unknown, reason: string][] = [
     { count: 1, ackmode: 'ack_requeue_true', encoding: 'auto' },
     'is a stream, from which no message',
   ],
+  ['GET /queues/V/q/peek?truncate=all', undefined, 'the field truncate has to be a whole number'],
   ['PUT /vhosts/V', { tracing: 'on' }, 'the field tracing has to be true or false'],
   [
     'GET /queues/V?page=1&use_regex=true&name=a(',
