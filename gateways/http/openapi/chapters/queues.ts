@@ -132,6 +132,8 @@ export const queues: Chapter = {
             delivery_count: integer,
             consumer_tag: text,
             held_ms: number,
+            connection_details: told(table, 'of the client that holds it'),
+            channel_number: integer,
             ...content,
           }),
         ),
