@@ -82,7 +82,9 @@ export class DelayedRefusals {
 
   /** No queue has refused the message, but there may have been none. */
   end(release: Release): void {
-    const { earlyDue, isDuplicate, messages, position, reached, row, to } = release
+    const { earlyDue, exchange, isDuplicate, messages, position, reached, row, to } = release
+    // The way through deduplicating exchanges answers by the id of the exchange that has delayed it.
+    reached?.delete(exchange.id)
     const isNowhere = to?.local.length === 0 && to.remote.length === 0 && (reached?.size ?? 0) === 0
     // An exchange that has let it pass would drop it as a duplicate the next time.
     if (isNowhere && earlyDue !== undefined && !release.isJudged && !messages.deleted) {
