@@ -39,7 +39,7 @@ class Subscription implements GroupMember {
   readonly stream: StreamQueue
   readonly connection: ShardConnection
   /** Empty if it has none. */
-  readonly name: string
+  name: string
   group: ActiveGroup | undefined
   private readonly onTurn: (subscription: Subscription, active: boolean) => void
   private onStopped: (() => void) | undefined
@@ -382,7 +382,15 @@ export class StreamClients {
     const connection = end.connections[op.connection]
     if (connection === undefined) return
     const stream = this.find(connection, op.stream, 'read')
-    if (!('code' in stream)) stream.storeClientOffset(op.name, op.offset)
+    if ('code' in stream) return
+    stream.storeClientOffset(op.name, op.offset)
+    if (op.name === '' || stream.subscribedNames.has(op.name)) return
+    // Some client libraries tell the name of a consumer only when it stores an offset.
+    for (const subscription of this.byConnection.get(connection) ?? []) {
+      if (subscription.stream !== stream || subscription.name !== '') continue
+      subscription.name = op.name
+      return addToCount(stream.subscribedNames, op.name, 1)
+    }
   }
 
   private describe(

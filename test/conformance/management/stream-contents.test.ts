@@ -159,7 +159,12 @@ describeBrokers(
       const single = { 'x-stream-consumer-name': 'one', 'x-single-active-consumer': true }
       await consume(reader, name, { arguments: single, consumerTag: 'active' })
       await consume(reader, name, { arguments: single, consumerTag: 'spare' })
-      const options = { stream: name, offset: streams.Offset.first(), consumerRef: 'native' }
+      const options = {
+        stream: name,
+        offset: streams.Offset.first(),
+        consumerRef: 'native',
+        singleActive: true,
+      }
       let received = 0
       await (await streamClient()).declareConsumer(options, () => void received++)
       send(channel, name, 'more')
@@ -228,6 +233,8 @@ describeBrokers(
       const client = await streamClient()
       const options = { stream: name, offset: streams.Offset.next(), consumerRef: 'billing' }
       const consumer = await client.declareConsumer(options, () => {})
+      await consumer.storeOffset(0n)
+      await consumer.queryOffset()
       expect(await reset(1, 5)).toMatchObject(inUse)
       await client.closeConsumer(consumer.extendedId)
       await eventually('it is reset', async () => (await reset(1, 5)).status === 204)
