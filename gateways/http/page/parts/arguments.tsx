@@ -4,7 +4,7 @@ import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { parseKeepingLongs } from '../api/exact-json.ts'
 import type { Arguments } from '../api/types.ts'
-import { Name } from './name.tsx'
+import { Name, visible } from './name.tsx'
 import { Facts } from './section.tsx'
 
 /** A value as text, whatever it is. */
@@ -17,7 +17,7 @@ export function ArgumentList({ values }: { readonly values: Arguments }): VNode 
   return (
     <Facts
       facts={Object.entries(values).map(([name, value]) => [
-        name,
+        visible(name),
         <Name key={name} text={valueText(value)} />,
       ])}
     />

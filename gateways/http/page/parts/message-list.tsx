@@ -7,7 +7,7 @@ import { trialLink } from '../app/trial-address.ts'
 import { ArgumentList } from './arguments.tsx'
 import { areDeaths, Deaths } from './deaths.tsx'
 import { Name } from './name.tsx'
-import { bytes, clock } from './numbers.ts'
+import { bytes, clock, dateAndTime } from './numbers.ts'
 import { Payload } from './payload.tsx'
 import { Facts } from './section.tsx'
 
@@ -60,7 +60,7 @@ function ChoiceBox({ choice, id, position }: BoxProps): VNode {
 
 interface MessageProps {
   readonly message: ReadMessage
-  readonly vhost: string | undefined
+  readonly vhost?: string | undefined
 }
 
 function Message({ message, vhost }: MessageProps): VNode {
@@ -68,6 +68,7 @@ function Message({ message, vhost }: MessageProps): VNode {
   return (
     <details class="message" onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>
+        {message.offset !== undefined && <span class="message-offset">{message.offset}</span>}
         <span class="message-key">
           <Name text={message.routing_key} />
         </span>
@@ -83,12 +84,12 @@ function Message({ message, vhost }: MessageProps): VNode {
           {message.arrived_at !== undefined && ` at ${clock(message.arrived_at)}`}
         </span>
       </summary>
-      {isOpen && <Content message={message} vhost={vhost} />}
+      {isOpen && <MessageContent message={message} vhost={vhost} />}
     </details>
   )
 }
 
-function Content({ message, vhost }: MessageProps): VNode {
+export function MessageContent({ message, vhost }: MessageProps): VNode {
   const { headers: all = {}, ...properties } = message.properties
   const { 'x-death': deaths, ...others } = all as Arguments
   const headers = areDeaths(deaths) ? others : (all as Arguments)
@@ -108,6 +109,7 @@ function Content({ message, vhost }: MessageProps): VNode {
                 ),
               ],
               ['Routing key', <Name key="key" text={message.routing_key} />],
+              ['Arrived', message.arrived_at && dateAndTime(message.arrived_at)],
               [
                 'Redelivered',
                 message.redelivered === undefined ? null : message.redelivered ? 'yes' : 'no',

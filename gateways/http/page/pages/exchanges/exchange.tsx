@@ -54,7 +54,7 @@ export function ExchangePage({ names }: PageProps): VNode | null {
       <ErrorNotice error={error} />
       <ExchangeCharts exchange={exchange} range={range} />
       {delays(exchange) && exchange.permissions?.read && (
-        <DelayedMessages path={path} isOpen={exchange.permissions.write} />
+        <DelayedMessages key={path} path={path} vhost={vhost} isOpen={exchange.permissions.write} />
       )}
       <Bindings
         title="Bindings from here"

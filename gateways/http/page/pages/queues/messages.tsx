@@ -31,8 +31,7 @@ export function QueueMessages({ path, queue }: Props): VNode | null {
   const [started, setStarted] = useState(0)
   const areDead = useDeadLetters(queue, path, items)
   const mayPublish = queue.permissions?.publish === true
-  const isStream = queue.type === 'stream'
-  const isReadable = !isStream && queue.permissions?.read === true
+  const isReadable = queue.permissions?.read === true
   const hasMessages = isReadable && ((queue.messages_ready ?? 0) > 0 || items.length > 0)
   const jobs = hasMessages ? jobsFor(selectionOf(shown, chosen), mayPublish, areDead) : []
   if (!isReadable && !mayPublish) return null
@@ -91,9 +90,6 @@ export function QueueMessages({ path, queue }: Props): VNode | null {
       )}
       {isReadable && <JobProgress path={path} started={started} />}
       {isReadable && <MessageSearch browsing={browsing} />}
-      {isStream && (
-        <p class="quiet">Consumers read a stream from where they like, and its messages stay.</p>
-      )}
       {isReadable && shown === undefined && (
         <p class="quiet">Looking at messages takes none: consumers get them as before.</p>
       )}

@@ -13,10 +13,13 @@ import { EmptyState, ErrorNotice } from '../../parts/notice.tsx'
 import { bytes, count, rate } from '../../parts/numbers.ts'
 import { chosenRange } from '../../parts/range-choice.tsx'
 import { Figure, PageHeader } from '../../parts/section.tsx'
+import { StreamMessages } from '../streams/messages.tsx'
+import { StreamFigures, StreamProgress } from '../streams/offsets.tsx'
 import { QueueActs } from './acts.tsx'
 import { QueueBindings } from './bindings.tsx'
 import { QueueConsumers } from './consumers.tsx'
 import { QueueDeadLetters } from './dead-letters.tsx'
+import { QueueDelayed } from './delayed.tsx'
 import { oldestText, QueueGrowth } from './growth.tsx'
 import { QueueLatencies } from './latencies.tsx'
 import { QueueMessages } from './messages.tsx'
@@ -58,14 +61,14 @@ export function QueuePage({ names }: PageProps): VNode | null {
       </PageHeader>
       <ErrorNotice error={error} />
       <QueueGrowth queue={queue} path={path} />
-      <QueueFigures queue={queue} />
+      <QueueFigures queue={queue} path={path} />
       <MessageCharts
         arrivals="Incoming"
         totals={queue}
         stats={queue.message_stats ?? {}}
         range={range}
       />
-      <QueueMessages queue={queue} path={path} />
+      <QueueContents key={path} queue={queue} path={path} />
       <QueuePublishers queue={queue} path={path} />
       <QueueConsumers queue={queue} />
       <QueueUnacked queue={queue} path={path} />
@@ -77,7 +80,24 @@ export function QueuePage({ names }: PageProps): VNode | null {
   )
 }
 
-function QueueFigures({ queue }: { readonly queue: Queue }): VNode {
+interface Props {
+  readonly queue: Queue
+  readonly path: string
+}
+
+function QueueContents(props: Props): VNode {
+  const { path, queue } = props
+  const [isStream, mayRead] = [queue.type === 'stream', queue.permissions?.read === true]
+  return (
+    <>
+      {isStream ? <StreamMessages {...props} /> : <QueueMessages {...props} />}
+      {isStream && mayRead && <StreamProgress path={path} />}
+      {mayRead && !queue.exclusive && <QueueDelayed {...props} />}
+    </>
+  )
+}
+
+function QueueFigures({ path, queue }: Props): VNode {
   const stats = queue.message_stats
   const isStream = queue.type === 'stream'
   const incoming = stats?.publish_details?.rate
@@ -95,6 +115,7 @@ function QueueFigures({ queue }: { readonly queue: Queue }): VNode {
         note="are with consumers"
       />
       {!isStream && <Figure label="Size" value={bytes(queue.message_bytes)} note="of all bodies" />}
+      {isStream && queue.permissions?.read && <StreamFigures path={path} />}
       <Figure label="Incoming" value={rate(incoming)} note={trend(queue)} />
       <Figure
         label="Deliver / get"
