@@ -1,5 +1,5 @@
-// The names of all sessions or retained messages of each vhost. They are on disk, and reading 100,000 takes some
-// tenths of a second. So a long list is used for many pages, and renewed in the background.
+// The names of all sessions or retained messages of each vhost. They are on disk, and reading 100,000 takes fifty
+// times as long as a page. So a long list is used for many pages, and renewed in the background.
 
 import type { VhostRecord } from '../../../shared/topology/records.ts'
 import { badRequest } from '../api-error.ts'
