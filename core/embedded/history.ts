@@ -1,6 +1,6 @@
 // The record of what clients have published.
 
-import type { MessageContent } from '../../shared/bus/commands.ts'
+import type { MessageContent } from '../../shared/bus/message-content.ts'
 import type { Message, MessageFilter, PublishedMessage } from './api.ts'
 import { checkOptions } from './arguments.ts'
 import { messageOf } from './message.ts'

@@ -1,7 +1,7 @@
 // Turns a message into plain data that every test runner can compare and print.
 
 import { isUtf8 } from 'node:buffer'
-import type { MessageContent } from '../../shared/bus/commands.ts'
+import type { MessageContent } from '../../shared/bus/message-content.ts'
 import { tableToJson } from '../../shared/message/json-table.ts'
 import type { Message } from './api.ts'
 

@@ -1,7 +1,7 @@
 // Copies a message out of its slabs and decodes it, for those who look at messages.
 
 import type { Arena } from '../../shared/bus/arena.ts'
-import type { MessageContent } from '../../shared/bus/commands.ts'
+import type { MessageContent } from '../../shared/bus/message-content.ts'
 import { viewOf } from '../../shared/bytes/view.ts'
 import { decodeProperties } from '../../shared/message/properties.ts'
 import { EntrySource } from './entry-source.ts'

@@ -41,12 +41,13 @@ export function streamOffsets(
 function readersOf(stream: StreamQueue): StreamReaderFacts[] {
   return [...stream.consumers.all].map((consumer) => {
     const reader = stream.readerOf(consumer)
-    const { name: connection, user } = (consumer.channel as ShardChannel).connection
+    const { givenName, name: connection, user } = (consumer.channel as ShardChannel).connection
     const { tag, unacked } = consumer
     return {
       tag,
       name: reader?.options.name,
       connection,
+      givenName,
       user,
       next: reader?.nextOffset(),
       unacked,

@@ -4,7 +4,6 @@
 import type { Declaration } from '../definitions/declared-topology.ts'
 import type { Refusal } from '../errors.ts'
 import type { Limit, LimitRefusals } from '../limit-names.ts'
-import type { BasicProperties } from '../message/properties.ts'
 import type { FieldTable } from '../message/value.ts'
 import type { QueueSettings, QueueTypeName } from '../queue-settings.ts'
 import type { NamedPassword, StoredPassword } from '../topology/passwords.ts'
@@ -12,6 +11,7 @@ import type { SameIds } from '../topology/same-ids.ts'
 import type { Answered, Done } from './answered.ts'
 import type { CommandConditions } from './command-conditions.ts'
 import type { DelayCommand, DelayReplies } from './delay-commands.ts'
+import type { MessageContent } from './message-content.ts'
 import type { QueueTrouble } from './queue-trouble.ts'
 import type { RouteCommand, RouteReplies } from './route-commands.ts'
 import type { StreamCommand, StreamReplies } from './stream-commands.ts'
@@ -516,15 +516,6 @@ export interface ListedConsumer {
   readonly givenName?: string | undefined
   /** The number of its channel; undefined in protocols that number none. */
   readonly channel?: number | undefined
-}
-
-export interface MessageContent {
-  readonly exchange: string
-  readonly routingKey: string
-  readonly properties: BasicProperties
-  /** The first bytes of the body, and how many there are in all. */
-  readonly body: Uint8Array
-  readonly bodySize: number
 }
 
 export interface TailedMessage extends MessageContent {

@@ -1,6 +1,6 @@
 // Commands of operators on messages that wait for their time: those that exchanges delay, and delayed retries.
 
-import type { MessageContent } from './commands.ts'
+import type { MessageContent } from './message-content.ts'
 
 /**
  * A place in the order of one *part*: the messages that an exchange delays on one shard, or the retries of a queue.

@@ -1,7 +1,7 @@
 // Commands of operators on streams: what is in them, and how far their consumers have come.
 
 import type { Done } from './answered.ts'
-import type { MessageContent } from './commands.ts'
+import type { MessageContent } from './message-content.ts'
 
 interface StreamName {
   readonly vhost: string
@@ -80,6 +80,8 @@ export interface StreamReaderFacts {
   readonly tag: string
   readonly name: string | undefined
   readonly connection: string
+  /** The name that the client has given its connection. */
+  readonly givenName: string | undefined
   readonly user: string
   /** The offset that it gets next; undefined while it waits for its turn. */
   readonly next: number | undefined

@@ -1,6 +1,6 @@
 // A message that somebody looks at, as JSON.
 
-import type { MessageContent } from '../../../shared/bus/commands.ts'
+import type { MessageContent } from '../../../shared/bus/message-content.ts'
 import type { Json } from '../lists/list.ts'
 import { payloadToJson } from './payload-json.ts'
 import { propertiesToJson } from './properties-json.ts'

@@ -49,10 +49,11 @@ export function addStreamContentRoutes(server: FastifyInstance, api: Api): void 
       messages: found.end - found.first,
       bytes: found.bytes,
       consumer_count: found.readerCount + subscriptions.length,
-      consumers: consumers.map(({ connection, name, next, tag, unacked, user }) => ({
+      consumers: consumers.map(({ connection, givenName, name, next, tag, unacked, user }) => ({
         consumer_tag: tag,
         name: name ?? null,
         connection_name: connection,
+        user_provided_name: givenName ?? null,
         user,
         next_offset: next ?? null,
         lag: next === undefined ? null : lagOf(next),
@@ -139,10 +140,11 @@ async function subscriptionsOf(
   const all = await api.clients.read('subscription', { vhost })
   return all
     .filter(({ stream }) => stream === queue)
-    .map(({ connection, id, next, properties, user }) => ({
+    .map(({ connection, givenName, id, next, properties, user }) => ({
       tag: subscriptionTag(id),
       name: properties['name'],
       connection,
+      givenName,
       user,
       next,
       unacked: 0,

@@ -1,6 +1,7 @@
 // Delayed exchanges of a node whose clock the test moves.
 
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { DelayedReleases } from '../../../core/dispatch/delayed-releases.ts'
 import type {
   CommandAnswer,
   CommandName,
@@ -188,6 +189,27 @@ describe.each([1, 3])('a delayed exchange on %i shards', (shards) => {
       stops: [],
     })
     expect(world.node.messageCount()).toBe(0)
+  })
+
+  test('an operator is told if a message is held back, and it goes when it can', () => {
+    const world = new World(shards)
+    world.exchange('x', { 'x-delayed-type': 'direct' })
+    world.queue('q', 'x')
+    world.publish('x', 'q', 3_600_000, 'm')
+    world.node.settle()
+    const at = { vhost: '/', exchange: 'x' } as const
+    const id = world.command({ op: 'listDelayed', ...at }).items[0]?.id ?? ''
+    const turn = vi.spyOn(DelayedReleases.prototype, 'turn').mockReturnValue(false)
+    onTestFinished(() => turn.mockRestore())
+    const onAnswer = vi.fn()
+    world.node.shard(0).requests.command({ op: 'deliverDelayed', ...at, id }, onAnswer)
+    world.node.settle()
+    world.node.pass(6000)
+    expect(world.got).toEqual([])
+    turn.mockRestore()
+    world.node.pass(1000)
+    expect(world.got).toEqual(['m'])
+    expect(onAnswer.mock.calls).toEqual([[{ done: 1, result: { outcome: 'pending' } }]])
   })
 
   test('with the exchange goes what it holds', () => {

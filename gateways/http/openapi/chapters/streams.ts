@@ -30,6 +30,7 @@ export const streams: Chapter = {
               consumer_tag: text,
               name: orNull(text),
               connection_name: text,
+              user_provided_name: told(orNull(text), 'what the client calls its connection'),
               user: text,
               next_offset: told(orNull(integer), 'null while it waits for its turn'),
               lag: told(orNull(integer), lag),

@@ -207,7 +207,8 @@ function Details({ message, vhost }: { message: DelayedMessage; vhost: string })
     <>
       <Facts
         facts={[
-          ['Due', `${dateAndTime(at)} (${new Date(at).toISOString()})`],
+          ['Due', dateAndTime(at)],
+          ['In UTC', new Date(at).toISOString().replace('T', ' ').replace('Z', '')],
           ['Waits in', holderOf(message, vhost)],
           ['Only for', queue && <Name key="queue" text={queue} />],
           ['Id in the API', id],

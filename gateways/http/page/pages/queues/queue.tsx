@@ -109,13 +109,16 @@ function QueueFigures({ path, queue }: Props): VNode {
         value={count(queue.messages_ready ?? 0)}
         note={isStream ? 'are kept' : oldestText(queue)}
       />
-      <Figure
-        label="Unacked"
-        value={count(queue.messages_unacknowledged ?? 0)}
-        note="are with consumers"
-      />
+      {isStream && queue.permissions?.read ? (
+        <StreamFigures path={path} />
+      ) : (
+        <Figure
+          label="Unacked"
+          value={count(queue.messages_unacknowledged ?? 0)}
+          note="are with consumers"
+        />
+      )}
       {!isStream && <Figure label="Size" value={bytes(queue.message_bytes)} note="of all bodies" />}
-      {isStream && queue.permissions?.read && <StreamFigures path={path} />}
       <Figure label="Incoming" value={rate(incoming)} note={trend(queue)} />
       <Figure
         label="Deliver / get"

@@ -117,7 +117,13 @@ const consumerColumns: readonly Column<StreamConsumer>[] = [
     field: 'connection_name',
     title: 'Connection',
     width: 200,
-    show: (each) => <ClientLink to="connections" name={each.connection_name} />,
+    show: (each) => (
+      <ClientLink
+        to="connections"
+        name={each.connection_name}
+        givenName={each.user_provided_name ?? undefined}
+      />
+    ),
   },
 ]
 

@@ -29,6 +29,7 @@ export interface StreamConsumer {
   readonly consumer_tag: string
   readonly name: string | null
   readonly connection_name: string
+  readonly user_provided_name: string | null
   readonly user: string
   /** Null, like the lag, while it waits for its turn. */
   readonly next_offset: number | null
