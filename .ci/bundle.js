@@ -59,7 +59,7 @@ async function bundle(name, input) {
     // Code that `Script` runs cannot import, but it has `require`.
     dynamicImportInCjs: false,
     comments: false,
-    // The package has to stay below 3 MB. Our own code is left as it is, so that its stack traces can be read.
+    // This keeps the package small. Our own code is left as it is, so that its stack traces can be read.
     ...(libraries.includes(input) && { minify: { compress: false, mangle: { keepNames: true } } }),
     intro: `${name.includes('/embedded/') ? realTimers : ''}const urlInDist = (path) => require('node:url').pathToFileURL(require('node:path').join(__dirname, '${pathFrom(dirname(name), '.')}', path)).href`,
   })

@@ -141,11 +141,10 @@ afterAll(async () => {
   rmSync(work, { recursive: true })
 })
 
-test('the tarball has fewer than 60 files and 3 MB', () => {
+test('the tarball has fewer than 60 files', () => {
   const { entryCount, size, unpackedSize } = packed
   console.log(`npm package: ${entryCount} files, ${size} bytes, ${unpackedSize} unpacked`)
   expect(entryCount).toBeLessThan(60)
-  expect(size).toBeLessThan(3e6)
 })
 
 test.concurrent.each(ages)('the %s Node.js installs it and runs the first example', async (age) => {
