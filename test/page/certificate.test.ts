@@ -7,7 +7,7 @@ import { createBroker } from '../support/embedded.ts'
 import { freePort } from '../support/free-port.ts'
 
 it.runIf(chromiumPath)(
-  'a certificate logs in, and the form of a link has the secret that its list lacks',
+  'a certificate logs in, and the form of a link reads it without its secret',
   async () => {
     const certificates = makeCertificates('guest')
     onTestFinished(certificates.remove)
@@ -43,8 +43,7 @@ it.runIf(chromiumPath)(
       .getByRole('button', { name: 'Change' })
       .last()
       .click()
-    expect(JSON.parse(await page.getByRole('textbox', { name: 'Value' }).inputValue())).toEqual(
-      value,
-    )
+    const shown = await page.getByRole('textbox', { name: 'Value' }).inputValue()
+    expect(JSON.parse(shown)).toEqual({ uri: 'amqp://u:********@h' })
   },
 )
