@@ -1,4 +1,4 @@
-// What the main thread of a cluster node and the gateways tell each other (see core/cluster/README.md).
+// What the main thread of a cluster node and the gateways tell each other (see docs/internals/cluster.md).
 
 import type { CertificateFile } from './certificates.ts'
 import type { ListeningAddress } from './listening-address.ts'
@@ -15,7 +15,7 @@ export interface ClusterMember {
   readonly inService: boolean
   /** It has less free space than its `disk_free_limit`. */
   readonly isDiskLow: boolean
-  /** A `DiskShortage` (see core/supervisor/disk-watch.ts). */
+  /** A `DiskShortage` (see core/node/supervisor/disk-watch.ts). */
   readonly diskShortage?: number
   /** A leader on it has a memory alarm. */
   readonly isMemoryHigh?: boolean
@@ -35,18 +35,19 @@ export interface ProcessFacts {
   readonly pid: number
   readonly uptimeMs: number
   readonly memoryUsed: number
-  /** Older versions may not tell the optional fields. */
-  readonly memoryLimit?: number
-  readonly diskFree?: number | undefined
-  readonly diskLimit?: number
-  readonly processors?: number
-  readonly dataDir?: string
-  readonly listeners?: readonly ListeningAddress[]
-  readonly certificates?: readonly CertificateFile[] | undefined
-  readonly expiringLists?: readonly ListExpiry[]
+  readonly memoryLimit: number
+  readonly diskFree: number | undefined
+  readonly diskLimit: number
+  readonly processors: number
+  readonly dataDir: string
+  readonly logFiles: readonly string[]
+  readonly tags: readonly (readonly [name: string, text: string])[]
+  readonly listeners: readonly ListeningAddress[]
+  readonly certificates: readonly CertificateFile[] | undefined
+  readonly expiringLists: readonly ListExpiry[]
   /** Why its TLS files are unusable. */
-  readonly tlsProblem?: string | undefined
-  readonly settings?: SettingDigests
+  readonly tlsProblem: string | undefined
+  readonly settings: SettingDigests
   /** What lets the command line in on the machine of that node (see gateways/http/local-token.ts). */
   readonly localToken: { readonly file: string; readonly token: string }
 }
@@ -54,7 +55,7 @@ export interface ProcessFacts {
 /** A digest of each setting that should be the same on all nodes, unless it has its default. */
 export type SettingDigests = Readonly<Record<string, string>>
 
-/** The keys in which two nodes differ; none if one of them has not told its settings. */
+/** The keys in which two nodes differ; none if one of them is down. */
 export function differingSettings(one?: SettingDigests, other?: SettingDigests): string[] {
   if (one === undefined || other === undefined) return []
   return Object.keys({ ...one, ...other })

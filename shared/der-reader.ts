@@ -1,4 +1,4 @@
-// Reads DER, the format of certificates, revocation lists and OCSP responses.
+// Reads DER, the format of certificates and revocation lists.
 
 import type { Buffer } from 'node:buffer'
 import { Tag } from './der-tags.ts'

@@ -1,5 +1,5 @@
 // The codes that errors and alarms have in the log. A code keeps its meaning across versions, whereas the
-// text of a line may change. core/operations/ERRORS.md explains each of them.
+// text of a line may change. docs/reference/errors.md explains each of them.
 
 export const errorCodes = [
   // Clients
@@ -14,6 +14,7 @@ export const errorCodes = [
   'disk_alarm',
   'disk_write_failed',
   'disk_read_failed',
+  'log_file_failed',
   'memory_alarm',
   'open_files_limit',
   // Stored data
@@ -21,6 +22,7 @@ export const errorCodes = [
   'data_missing',
   'unclean_shutdown',
   // Configuration
+  'reload_failed',
   'tls_files_invalid',
   // The node
   'gateway_crashed',

@@ -1,5 +1,5 @@
 // Whole numbers of 64 bits in JSON, as headers of messages have them. JavaScript's numbers would round
-// 9007199254740993.
+// 9007199254740993. The management page uses this file too, so it imports nothing.
 
 /** As `JSON.parse`, but whole numbers beyond 2^53 become bigints. */
 export function parseWithBigints(text: string): unknown {
@@ -10,6 +10,13 @@ export function parseWithBigints(text: string): unknown {
 export function parseKeepingLongs(text: string): unknown {
   return parseLongs(text, (digits) =>
     String(Number(digits)) === digits ? Number(digits) : JSON.rawJSON(digits),
+  )
+}
+
+/** As `parseKeepingLongs`, but for every number that JavaScript would write otherwise, such as 1.0. */
+export function parseKeepingNumbers(text: string): unknown {
+  return JSON.parse(text, (_key, value: unknown, { source }: { source?: string } = {}) =>
+    typeof value === 'number' && source && source !== String(value) ? JSON.rawJSON(source) : value,
   )
 }
 

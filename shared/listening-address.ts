@@ -17,5 +17,10 @@ export function formatAddress(address: string, port: number): string {
 
 /** Puts an IPv6 address in brackets, as URLs have it. */
 export function formatHost(host: string): string {
-  return host.includes(':') ? `[${host}]` : host
+  return host.includes(':') && socketPathOf(host) === undefined ? `[${host}]` : host
+}
+
+/** The path, if a listener's host stands for a Unix socket. */
+export function socketPathOf(host: string): string | undefined {
+  return host.startsWith('unix:') ? host.slice('unix:'.length) : undefined
 }

@@ -5,6 +5,11 @@ import type { ErrorCode } from './error-codes.ts'
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
 
+/** Lines of these kinds can have a level and a file of their own. They name it in the field `category`. */
+export const logCategories = ['connection', 'channel', 'queue', 'federation'] as const
+
+export type LogCategory = (typeof logCategories)[number]
+
 /** Further facts of a line, by name. Passwords must never be among them. */
 export interface LogFields {
   readonly [name: string]: unknown
@@ -43,6 +48,27 @@ export function createLog(
     warn: (msg, fields) => write('warn', msg, fields),
     error: (msg, fields) => write('error', msg, fields),
   }
+}
+
+/** A log whose lines are of `category`, unless their code says otherwise. */
+export function inCategory(log: Log, category: LogCategory): Log {
+  return createLog((level, msg, fields) =>
+    log[level](msg, categorized(fields, category) as ErrorFields),
+  )
+}
+
+/** Faults of the node are in no category, so that no setting for one can hide them. */
+export function categorized(fields: object | undefined, category: LogCategory): LogFields {
+  const { code }: Partial<ErrorFields> = fields ?? {}
+  return { ...fields, category: code === undefined ? category : categoryOfCode[code] }
+}
+
+const categoryOfCode: Partial<Record<ErrorCode, LogCategory>> = {
+  channel_error: 'channel',
+  connection_error: 'connection',
+  handshake_timeout: 'connection',
+  heartbeat_timeout: 'connection',
+  login_refused: 'connection',
 }
 
 /** Enough for a stack trace. */

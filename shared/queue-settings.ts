@@ -1,6 +1,8 @@
 // The types of queues, and what can be set for one. What holds for a queue is worked out from its
 // arguments and policies in shared/topology/effective-settings.ts.
 
+import type { FieldTable } from './message/value.ts'
+
 /** The queue types by the name of `x-queue-type`. */
 export type QueueTypeName = 'classic' | 'quorum' | 'stream'
 
@@ -35,14 +37,34 @@ export interface QueueSettings {
   readonly maxAge: string | undefined
   readonly segmentBytesMax: number | undefined
   readonly filterBytes: number | undefined
+  /** The offset of the first message of a stream. */
+  readonly initialOffset: number
   /** Header whose value is the key of a message's group. */
   readonly messageGroups: string | undefined
   /** Messages a second that the queue takes. */
   readonly publishRateMax: number | undefined
   readonly deduplication: DeduplicationSettings | undefined
+  /** The queue heeds no expiration, priority or delivery time of its messages. */
+  readonly isVerbatim?: true
+  /** Undefined: the queue still has the arguments that it was declared with. */
+  readonly alteration: Alteration | undefined
 }
 
-/** Which messages wait, and how long, when they come back: see core/queue/delayed-retry.ts. */
+/** What a queue remembers of the changes to its arguments. It is stored with its declaration. */
+export interface Alteration {
+  /** Goes up with each change, also of the fields below. */
+  readonly revision: number
+  /** Clients may still declare the queue with one of these tables. The oldest comes first. */
+  readonly earlier: readonly FieldTable[]
+  /** It is or was a quorum queue, so its stored levels have that meaning (core/model/queue/quorum-levels.ts). */
+  readonly hasQuorumLevels: boolean
+  /** Messages of a high classic priority may be in the level in which a quorum queue keeps delayed ones. */
+  readonly fillsScheduledLevel: boolean
+  /** Waiting messages may not be in the level of their priority yet (core/shard/operator/priority-sort.ts). */
+  readonly isUnsorted: boolean
+}
+
+/** Which messages wait, and how long, when they come back: see core/model/queue/delayed-retry.ts. */
 export interface DelayedRetrySettings {
   readonly type: 'all' | 'failed' | 'returned'
   readonly minMs: number
@@ -57,3 +79,6 @@ export interface DeduplicationSettings {
   /** Whether ids survive a restart of the node. */
   readonly durable: boolean
 }
+
+/** Offsets are exact up to 2^53, so this leaves room for as many messages again. */
+export const initialOffsetMax: number = 2 ** 52

@@ -12,15 +12,15 @@ export class TokenBucket {
     this.intervalMs = intervalMs
   }
 
-  /** How long it takes until there is a token; 0 if there is one. */
-  waitMs(now: number): number {
-    return Math.max(0, this.fullAt - (this.burst - 1) * this.intervalMs - now)
+  /** How long it takes until there are `cost` tokens; 0 if they are there. */
+  waitMs(now: number, cost = 1): number {
+    return Math.max(0, Math.max(this.fullAt, now) - (this.burst - cost) * this.intervalMs - now)
   }
 
-  /** Takes a token. False if there is none. */
-  take(now: number): boolean {
-    if (this.waitMs(now) > 0) return false
-    this.fullAt = Math.max(this.fullAt, now) + this.intervalMs
+  /** Takes `cost` tokens. If there are fewer, it takes none and returns false. */
+  take(now: number, cost = 1): boolean {
+    if (this.waitMs(now, cost) > 0) return false
+    this.fullAt = Math.max(this.fullAt, now) + cost * this.intervalMs
     return true
   }
 

@@ -5,14 +5,18 @@ import type { Arena } from '../bus/arena.ts'
 import { acquiredShift, deliveredCountMax, EntryFlag, EntryForm, failedShift } from '../bus/wire.ts'
 import { DecodeError } from '../bytes/decode-error.ts'
 import { Scratch } from '../bytes/scratch.ts'
+import { isUtf8 } from '../bytes/utf8.ts'
 import { viewOf } from '../bytes/view.ts'
 import { Writer } from '../bytes/writer.ts'
 import { writeValue } from '../message/field-table.ts'
 import { NativePart } from '../message/native-part.ts'
 import { decodeHeaders, PropertyFlag, PropertyScan } from '../message/properties.ts'
+import { sentTimeName } from '../message/time-stamps.ts'
 import type { FieldValue } from '../message/value.ts'
+import { withAnnotations } from './added-annotations.ts'
 import { Code } from './constructors.ts'
 import { writeField } from './field-writer.ts'
+import { headerValueOf } from './fields.ts'
 import { Amqp10Form, BodyLayout } from './native-form.ts'
 import type { ConvertedProperties, Origin } from './properties-to-sections.ts'
 import {
@@ -76,8 +80,11 @@ export class EntryToSections {
   }
 
   // HOT: once per delivery
-  /** Converts the entry whose words are at `words[at..]`; `flags` are those of its deliver record. */
-  convert(arena: Arena, words: Int32Array, at: number, flags: number): void {
+  /**
+   * Converts the entry whose words are at `words[at..]`; `flags` are those of its deliver record. `sentAt` becomes an
+   * annotation.
+   */
+  convert(arena: Arena, words: Int32Array, at: number, flags: number, sentAt?: number): void {
     const bytes = arena.slab(words[at] as number)
     const exchangeAndKeySize = words[at + 2] as number
     const extraSize = words[at + 3] as number
@@ -85,6 +92,7 @@ export class EntryToSections {
     const entryAt = words[at + 1] as number
     const bodySize = words[at + 5] as number
     this.convertHead(bytes, entryAt, exchangeAndKeySize, extraSize, propsSize, flags)
+    if (sentAt !== undefined) this.addSentTime(sentAt)
     if (this.isClaimed) {
       const bodyAt = entryAt + exchangeAndKeySize + extraSize + propsSize
       this.checkBody(bytes, bodyAt, words[at + 6] === 0 ? bodySize : -1)
@@ -120,6 +128,21 @@ export class EntryToSections {
       const isMqtt = native.form === EntryForm.mqtt
       this.fromProperties(bytes, entryAt, propsAt, propsSize, flags, isMqtt)
     }
+  }
+
+  /** `head` begins with what `writeHeader` and `writeAnnotations` have written. */
+  private addSentTime(sentAt: number): void {
+    const { head } = this
+    const at = 5 + head.view.getUint8(4)
+    const end = at + 8 + head.view.getUint32(at + 4)
+    const added = {
+      name: sentTimeName,
+      value: { type: 'long', value: sentAt },
+      overwrites: true,
+    } as const
+    const bytes = withAnnotations(head.bytes.subarray(0, head.at), at, end, [added])
+    head.at = 0
+    head.copy(bytes, 0, bytes.length)
   }
 
   private fromOwnSections(
@@ -275,7 +298,7 @@ export class EntryToSections {
     const own = this.ownAnnotations(bytes, flags).filter(([key, value]) => {
       const field = fields.get(String(key.value))
       fields.delete(String(key.value))
-      return isUnchanged(value, field)
+      return isUnchanged(headerValueOf(key, value), field)
     })
     const known = new Set([...own.map(([key]) => key.value), ...idHeaders])
     for (const [key] of readLastMap(bytes, this.form.bareAt, this.form.bareSize))
@@ -322,7 +345,11 @@ export class EntryToSections {
     head.copy(entry, entryAt, exchangeSize)
     bytes.set(routingKeyKey, head.at)
     head.at += routingKeyKey.length
-    head.copy(entry, entryAt + exchangeSize, 1 + (entry[entryAt + exchangeSize] as number))
+    const keyAt = entryAt + exchangeSize
+    const keySize = 1 + (entry[keyAt] as number)
+    // Strict clients would fail at a string that is not UTF-8, each time that they get the message.
+    if (!isUtf8(entry, keyAt + 1, keyAt + keySize)) bytes[head.at - 1] = Code.binary8
+    head.copy(entry, keyAt, keySize)
     let total = values + 4
     if (acquired > 0) {
       total += 4

@@ -3,6 +3,7 @@
 
 import { decodeUtf8, fitsShortstr } from '../bytes/utf8.ts'
 import { viewOf } from '../bytes/view.ts'
+import { deliveryTimeHeader } from '../message/properties.ts'
 import type { FieldTable, FieldValue } from '../message/value.ts'
 import { urnOf } from './field-writer.ts'
 import type { AmqpMap, AmqpValue } from './value.ts'
@@ -101,6 +102,12 @@ export function fromAmqp10(value: AmqpValue): FieldValue | undefined {
     default:
       return undefined
   }
+}
+
+/** The value of an annotation as its header is to have it. A delivery time must not be cut to whole seconds. */
+export function headerValueOf(key: AmqpValue, value: AmqpValue): AmqpValue {
+  const isDeliveryTime = key.value === deliveryTimeHeader && value.type === 'timestamp'
+  return isDeliveryTime ? { type: 'long', value: value.value } : value
 }
 
 /** A map as a table: entries whose key is no short text, or whose value has no 0-9-1 form, are left out. */

@@ -6,6 +6,8 @@ import type { Scratch } from '../bytes/scratch.ts'
 import { viewOf } from '../bytes/view.ts'
 import { Writer } from '../bytes/writer.ts'
 import { FieldTag, writeValue } from '../message/field-table.ts'
+import { deliveryTimeHeader } from '../message/properties.ts'
+import { receivedTimeAnnotation, receivedTimeHeader } from '../message/time-stamps.ts'
 import { Code } from './constructors.ts'
 import { fromAmqp10Deaths } from './deaths.ts'
 import { FaultCode } from './fault.ts'
@@ -13,7 +15,7 @@ import { checkHeadSize, writeField, writeKey } from './field-writer.ts'
 import type { SectionScan } from './sections.ts'
 import { ElementCursor } from './sections.ts'
 import { offsetName } from './stored-annotations.ts'
-import { asciiOf, idFits, textAt, textSize, writeText } from './texts.ts'
+import { asciiOf, idFits, isText, textAt, textSize, writeText } from './texts.ts'
 import { ValueReader } from './value-reader.ts'
 
 const smallTableBytes = 16 * 1024
@@ -28,6 +30,9 @@ export class HeaderTable {
   ccAt: number
   /** Where the offset belongs in the table of a message from a stream: eight bytes. */
   offsetAt: number
+  hasDeliveryTime: boolean = false
+  /** An annotation has become that header, so an application property of its name is left out. */
+  private hasReceivedTime = false
   private out: Scratch
   private readonly cursor: ElementCursor
 
@@ -57,6 +62,8 @@ export class HeaderTable {
     const begin = out.at
     this.typeAt = -1
     this.ccAt = -1
+    this.hasDeliveryTime = false
+    this.hasReceivedTime = false
     out.reserve(64)
     out.at += 4
     if (isStored) this.writeOffset()
@@ -79,6 +86,7 @@ export class HeaderTable {
         cursor.next()
         const valueAt = cursor.at
         cursor.next()
+        if (this.hasReceivedTime && isText(view, keyAt, receivedTimeHeader)) continue
         this.writeEntry(bytes, view, keyAt, valueAt)
       }
     }
@@ -117,6 +125,7 @@ export class HeaderTable {
     // Keys are symbols; ulong keys are reserved, and mean nothing here.
     if (nameAt < 0 || size < 2 || size > 255 || view.getUint16(nameAt) !== 0x782d) return
     const name = asciiOf(view, nameAt, size)
+    const isTimestamp = view.getUint8(valueAt) === Code.timestamp
     if (name === 'x-cc') {
       if (!isStored) checkFurtherKeys(view, valueAt)
       this.ccAt = valueAt
@@ -125,16 +134,26 @@ export class HeaderTable {
       if (!writeField(out, bytes, view, valueAt)) out.at = begin
     } else if (name === 'x-basic-type') this.typeAt = valueAt
     else if (name === 'x-opt-deaths') this.writeDeaths(bytes, valueAt)
-    else if (name === 'x-opt-rabbitmq-received-time') {
-      if (view.getUint8(valueAt) !== Code.timestamp) return
-      writeText(out, 'timestamp_in_ms')
-      out.reserve(9)
-      out.view.setUint8(out.at, FieldTag.int64)
-      out.view.setBigInt64(out.at + 1, view.getBigInt64(valueAt + 1))
-      out.at += 9
+    else if (name === receivedTimeAnnotation) {
+      this.hasReceivedTime = isTimestamp
+      if (isTimestamp) this.writeMilliseconds(receivedTimeHeader, view, valueAt)
+    } else if (name === deliveryTimeHeader && !isStored) {
+      this.hasDeliveryTime = true
+      if (isTimestamp) this.writeMilliseconds(name, view, valueAt)
+      else this.writeEntry(bytes, view, keyAt, valueAt)
     } else if (!isInternal(name) && !(isStored && name === offsetName)) {
       this.writeEntry(bytes, view, keyAt, valueAt)
     }
+  }
+
+  /** Writes a timestamp as a long, since those of 0-9-1 have whole seconds. */
+  private writeMilliseconds(name: string, view: DataView, at: number): void {
+    const { out } = this
+    writeText(out, name)
+    out.reserve(9)
+    out.view.setUint8(out.at, FieldTag.int64)
+    out.view.setBigInt64(out.at + 1, view.getBigInt64(at + 1))
+    out.at += 9
   }
 
   private writeDeaths(bytes: Uint8Array, at: number): void {

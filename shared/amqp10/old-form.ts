@@ -1,4 +1,4 @@
-// Streams that were written by the first versions of Warren. These made annotations of all headers that
+// Streams that were written by release 7094209. It made annotations of all headers that
 // begin with x-, also of those that stand for something else:
 //
 //   x-death                          is x-opt-deaths now

@@ -5,6 +5,7 @@ import { ConversionCache } from '../message/conversion-cache.ts'
 import { expirationOf } from '../message/expiration.ts'
 import { MqttHeader } from '../message/native-part.ts'
 import { decodeProperties } from '../message/properties.ts'
+import { receivedTimeAnnotation, receivedTimeHeader } from '../message/time-stamps.ts'
 import type { FieldTable, FieldValue } from '../message/value.ts'
 import { fieldOf, textOf as fieldText } from '../message/value.ts'
 import { queueAddress, quote, topics } from './address-parts.ts'
@@ -66,6 +67,10 @@ function convert(
     died,
   )
   if (type !== undefined) annotations.push([symbol('x-basic-type'), utf8(type)])
+  // The header may also be the publisher's own, so it stays an application property too.
+  const received = fieldOf(headers, receivedTimeHeader)
+  if (received?.type === 'l' && fieldOf(headers, receivedTimeAnnotation) === undefined)
+    annotations.push([symbol(receivedTimeAnnotation), { type: 'timestamp', value: received.value }])
   const fields: AmqpValue[] = [
     idOf(properties.messageId),
     userId === undefined ? NULL : binary(Buffer.from(userId)),

@@ -51,7 +51,7 @@ export class SectionsToEntry {
   /** Further keys and native part; empty where there is neither. */
   readonly extra: Scratch
   persistent: boolean
-  /** Of header.priority; 0 if there is none. */
+  /** Of header.priority; -1 if there is none. */
   priority: number
   expiration: boolean
   headers: boolean
@@ -75,7 +75,6 @@ export class SectionsToEntry {
   private readonly fields: Int32Array
   private ttlAt: number
   private ttl: number
-  private priorityAt: number
   private isStored: boolean
   private isTransient: boolean
 
@@ -84,7 +83,7 @@ export class SectionsToEntry {
     this.props = new Scratch(512)
     this.extra = new Scratch(1024)
     this.persistent = false
-    this.priority = 0
+    this.priority = -1
     this.expiration = false
     this.headers = false
     this.toAt = -1
@@ -97,7 +96,6 @@ export class SectionsToEntry {
     this.fields = new Int32Array(propertyCount)
     this.ttlAt = -1
     this.ttl = 0
-    this.priorityAt = -1
     this.body = noBytes
     this.bodyAt = 0
     this.bodySize = 0
@@ -168,8 +166,7 @@ export class SectionsToEntry {
     this.isStored = isStored
     this.persistent = false
     this.isTransient = false
-    this.priority = 0
-    this.priorityAt = -1
+    this.priority = -1
     this.ttlAt = -1
     this.toAt = -1
     this.subjectAt = -1
@@ -202,7 +199,6 @@ export class SectionsToEntry {
         this.isTransient = this.isStored && !this.persistent && code !== Code.null
       } else if (i === 1) {
         if (code !== Code.ubyte) continue
-        this.priorityAt = at + 1
         this.priority = view.getUint8(at + 1)
       } else if (code !== Code.null) {
         if (this.isStored && !isUint(code)) continue
@@ -261,7 +257,7 @@ export class SectionsToEntry {
       flags |= PropertyFlag.deliveryMode
       props.view.setUint8(props.at++, this.persistent ? 2 : 1)
     }
-    if (this.priorityAt >= 0) {
+    if (this.priority >= 0) {
       flags |= PropertyFlag.priority
       props.view.setUint8(props.at++, this.priority)
     }

@@ -58,7 +58,6 @@ export class StoredAnnotations {
       }
     }
     emptyUnlessText(this.exchange, bytes)
-    emptyUnlessText(this.routingKey, bytes)
     if (values === 0) {
       out.view.setUint32(sizeAt, 0)
       out.at = sizeAt + 4

@@ -66,3 +66,11 @@ export function asciiOf(view: DataView, at: number, size: number): string {
   for (let i = 0; i < size; i++) text += String.fromCharCode(view.getUint8(at + i))
   return text
 }
+
+/** Whether the value at `at` is this text of ASCII. */
+export function isText(view: DataView, at: number, text: string): boolean {
+  const from = textAt(view, at)
+  return (
+    from >= 0 && textSize(view, at) === text.length && asciiOf(view, from, text.length) === text
+  )
+}

@@ -13,7 +13,7 @@ export const slabBytes: number = 2 * 1024 * 1024
  */
 export const spareSlabs = 16
 
-const wordsBehindSlabs = 4
+const wordsBehindSlabs = 5
 /** The owner of a free slab during `whileFree`. */
 const borrowed = -1
 
@@ -51,7 +51,8 @@ export class Arena {
   readonly slabBytes: number
   private readonly data: SharedArrayBuffer
   // For each slab: 0 if it is free, else the number of the link that writes to it. Behind them, one
-  // word with the number of slabs in use, one that is 1 while somebody waits for a slab, and two for `setRoom`.
+  // word with the number of slabs in use, one that is 1 while somebody waits for a slab, two for `setRoom`,
+  // and one for `allow`.
   private readonly owners: Int32Array
   private readonly generations: Int32Array
   private readonly slabs: (Buffer | undefined)[]
@@ -86,7 +87,7 @@ export class Arena {
    * Whoever frees a slab next then learns by `takeWaiting` that somebody waits for it.
    */
   acquire(owner: number, spare: number): number {
-    if (this.used() >= this.slabCount - spare) {
+    if (this.left() <= spare) {
       Atomics.store(this.owners, this.slabCount + 1, 1)
       return -1
     }
@@ -136,6 +137,23 @@ export class Arena {
   /** Slabs in use. */
   used(): number {
     return Atomics.load(this.owners, this.slabCount)
+  }
+
+  /** How many slabs may be in use together. */
+  usable(): number {
+    return Atomics.load(this.owners, this.slabCount + 4) || this.slabCount
+  }
+
+  /** How many more slabs can be taken. */
+  left(): number {
+    return this.usable() - this.used()
+  }
+
+  /** Keeps the rest of the arena in reserve. That never grows again, since messages may lie there. */
+  allow(bytes: number): void {
+    const slabs = Math.min(this.slabCount, Math.ceil(bytes / this.slabBytes))
+    const at = this.slabCount + 4
+    Atomics.store(this.owners, at, Math.max(slabs, Atomics.load(this.owners, at)))
   }
 
   /** Calls `use` with the bytes of a slab, which nobody can take meanwhile. False if it is not free. */

@@ -53,7 +53,7 @@ export type BridgeMeta =
   | { readonly meta: 'heartbeat'; readonly ms: number; readonly wallOffset: number }
   /** Gateway -> core, once it has had a heartbeat: the process does not hang. */
   | { readonly meta: 'alive' }
-  /** Gateway -> core: deliveries may have a `repeat`. A leader of an older version ignores this. */
+  /** Gateway -> core: deliveries may have a `repeat`. */
   | { readonly meta: 'keepsEntries' }
   /** To the leader of a cluster: asks how much of the feed it has applied. */
   | { readonly meta: 'askPosition' }

@@ -8,7 +8,7 @@
 // has memory of its own and is to the GatewayPort what the shards are. Each half reads rings as far
 // as the socket takes it, and the socket as far as rings and slabs take it.
 //
-// A cluster also uses bridges for the rings to shards on other nodes (core/cluster-node/remote-shards.ts).
+// A cluster also uses bridges for the rings to shards on other nodes (core/cluster/node/remote-shards.ts).
 
 import type { ArenaMemory } from './arena.ts'
 import { Arena, spareSlabs } from './arena.ts'
@@ -197,7 +197,7 @@ export class Bridge {
  * socket, also the consumers that could make room. So the gateway has to stop while there is room for what is under way.
  */
 function isNearlyFull(arena: Arena): boolean {
-  return arena.slabCount - arena.used() < Math.min(slabsForUnderWay, arena.slabCount / 2)
+  return arena.left() < Math.min(slabsForUnderWay, arena.usable() / 2)
 }
 
 const slabsForUnderWay = 192

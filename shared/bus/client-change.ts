@@ -33,3 +33,13 @@ export interface ConsumerChange extends OwnedChange {
   readonly prefetch: number
   readonly arguments: FieldTable
 }
+
+/** The routing keys of RabbitMQ's event exchange. */
+export const clientEventNames: Readonly<Record<ClientChange['change'], string>> = {
+  connectionOpened: 'connection.created',
+  connectionClosed: 'connection.closed',
+  channelOpened: 'channel.created',
+  channelClosed: 'channel.closed',
+  consumerAdded: 'consumer.created',
+  consumerRemoved: 'consumer.deleted',
+}

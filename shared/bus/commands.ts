@@ -11,6 +11,7 @@ import type { SameIds } from '../topology/same-ids.ts'
 import type { Answered, Done } from './answered.ts'
 import type { CommandConditions } from './command-conditions.ts'
 import type { DelayCommand, DelayReplies } from './delay-commands.ts'
+import type { JobProgress } from './job-progress.ts'
 import type { MessageContent } from './message-content.ts'
 import type { QueueTrouble } from './queue-trouble.ts'
 import type { RouteCommand, RouteReplies } from './route-commands.ts'
@@ -156,13 +157,18 @@ export type ParameterCommand =
   | { readonly op: 'clearGlobalParameter'; readonly name: string }
   | { readonly op: 'listGlobalParameters' }
 
-/** Limits by RabbitMQ's names. Those that are not named stay, unless `replace` is set. An empty object clears all. */
+/**
+ * Limits by RabbitMQ's names. Those that are not named stay, unless `replace` is set. An empty object clears all.
+ * A negative value is kept, and limits nothing.
+ */
 export type LimitCommand =
   | {
       readonly op: 'setVhostLimits'
       readonly vhost: string
       readonly limits: Readonly<Record<string, unknown>>
       readonly replace?: boolean
+      /** The name of a limit to take away, instead of setting `limits`. */
+      readonly clear?: string
       /** Nothing changes unless these limits allow more queues than the present ones. */
       readonly ifMoreQueues?: boolean
     }
@@ -171,6 +177,7 @@ export type LimitCommand =
       readonly user: string
       readonly limits: Readonly<Record<string, unknown>>
       readonly replace?: boolean
+      readonly clear?: string
     }
   | { readonly op: 'listVhostLimits'; readonly vhost?: string | undefined }
   | { readonly op: 'listUserLimits'; readonly user?: string | undefined }
@@ -179,9 +186,9 @@ export type LimitCommand =
 export interface DeclarationCommand {
   /**
    * `declareMissing` leaves what is there as it is, even if it was declared otherwise. `deleteDeclared`
-   * deletes queues with their messages.
+   * deletes queues with their messages. `alterDeclared` gives queues that are there these arguments.
    */
-  readonly op: 'declareMissing' | 'deleteDeclared'
+  readonly op: 'declareMissing' | 'alterDeclared' | 'deleteDeclared'
   readonly items: readonly Declaration[]
 }
 
@@ -389,19 +396,22 @@ export interface CommandReplies extends DelayReplies, StreamReplies, RouteReplie
     readonly items: readonly { readonly user: string; readonly value: Limits }[]
   }
   readonly declareMissing: DeclarationProgress
+  readonly alterDeclared: DeclarationProgress
   readonly deleteDeclared: DeclarationProgress
   readonly tryCommands: { readonly findings: readonly TrialFinding[] }
   readonly pauseQueue: Done
   readonly resumeQueue: Done
   readonly queueStatus: QueueTrouble & {
     readonly messages: number
+    /** The size of their bodies. */
+    readonly bytes: number
     readonly unacknowledged: number
     readonly consumers: number
     readonly paused: boolean
     /** What holds for it now: its arguments and policies together. */
     readonly settings: QueueSettings
-    /** Stands for the messages that wait now (core/state/queue-marks.ts). Older releases tell none. */
-    readonly mark?: string
+    /** Stands for the messages that wait now (core/shard/state/queue-marks.ts). */
+    readonly mark: string
     /** How many messages the mark of the command has. */
     readonly marked?: number | undefined
   }
@@ -420,13 +430,13 @@ export interface CommandReplies extends DelayReplies, StreamReplies, RouteReplie
     readonly scanned?: number
     readonly matches?: number
   }
-  readonly redriveQueue: RedriveProgress
-  readonly moveMessages: RedriveProgress
+  readonly redriveQueue: JobProgress
+  readonly moveMessages: JobProgress
   /** `moved` counts those that were deleted. */
-  readonly deleteMessages: RedriveProgress
+  readonly deleteMessages: JobProgress
   /** Of the queue's last job, whatever it does with the messages. */
-  readonly redriveStatus: RedriveProgress
-  readonly cancelRedrive: RedriveProgress
+  readonly redriveStatus: JobProgress
+  readonly cancelRedrive: JobProgress
   /** How many there were. */
   readonly closeConnections: { readonly closed: number }
   readonly listConsumers: ConsumerPage
@@ -537,29 +547,4 @@ export interface PeekedMessage extends MessageContent {
   readonly heldMs?: number
   /** Who holds it. Consumers of different channels can have the same tag. */
   readonly holder?: Pick<ListedConsumer, 'connection' | 'givenName' | 'channel'>
-}
-
-/** How far a job has come that sends dead letters back. */
-export interface RedriveProgress {
-  /** Missing if the queue has had no job since it was declared or its shard has started. */
-  readonly action?: 'redrive' | 'move' | 'delete'
-  readonly running: boolean
-  /** Somebody has ended it early. */
-  readonly stopped?: boolean
-  readonly moved: number
-  /** Messages that stay. */
-  readonly skipped: number
-  /** Why they stay; missing if none does. */
-  readonly skippedBecause?: readonly SkippedMessages[]
-  /** Messages that it has still to look at, at most. */
-  readonly left: number
-  /** The position that it has come to. */
-  readonly next: number
-}
-
-export interface SkippedMessages {
-  readonly code: 'no_destination' | 'unroutable' | 'refused' | 'alarm'
-  readonly count: number
-  /** The reason in words, to follow "because". */
-  readonly text: string
 }

@@ -2,8 +2,9 @@
 // shard of the queue, [all] to every shard, [ingress] to the shard that a channel publishes through.
 // What each is answered stands in replies.ts.
 
-import { Packr } from 'msgpackr/pack'
 import type { Refusal } from '../errors.ts'
+import type { Limit } from '../limit-names.ts'
+import type { Arrival } from '../links/migration.ts'
 import type { FieldTable } from '../message/value.ts'
 import type { ClientProtocol } from '../statistics/client-protocols.ts'
 import type { Grant, Permission } from '../topology/rights.ts'
@@ -11,8 +12,10 @@ import type { TopologyChange } from '../topology/topology-change.ts'
 import type { ClientChange } from './client-change.ts'
 import type { OperatorCommand } from './commands.ts'
 import type { MarkCondition } from './mark-condition.ts'
+import { packr } from './packr.ts'
+import type { QueueAlter } from './queue-alter.ts'
 import type { Replies, RequestName } from './replies.ts'
-import type { StreamOp } from './stream-op.ts'
+import type { StreamCopyOp, StreamOp } from './stream-op.ts'
 
 /** Arguments travel as field tables, with their wire types. */
 export type WireArguments = FieldTable
@@ -92,8 +95,6 @@ export type ControlOp =
       readonly clientId?: string
       /** Undefined: AMQP 0-9-1, or something that counts as such. */
       readonly protocol?: ClientProtocol | undefined
-      /** The gateway converts the headers of deliveries, although the connection counts as AMQP 0-9-1. */
-      readonly convertsHeaders?: boolean
       /** Bytes that may be on their way to this connection's socket, per shard. */
       readonly window: number
       /** In a cluster: queues that the connection has declared under an earlier leader, and must still have. */
@@ -102,6 +103,10 @@ export type ControlOp =
       readonly resumable?: boolean
       /** It is no new client: it was open under the last leader, or the broker briefly acts for a client that is gone. */
       readonly ignoresLimits?: boolean
+      /** Only for the connections of a migration. */
+      readonly arrival?: Arrival | undefined
+      /** The limit that its node has for its protocol. */
+      readonly limit?: Limit | undefined
     })
   /**
    * [all] In a cluster: the gateway has opened again what it had under the last leader, which is nothing if it
@@ -130,13 +135,14 @@ export type ControlOp =
    * registry's shard refuses a user who may no longer use the vhost.
    */
   | (ExternalAccess & { readonly op: 'recheckAccess'; readonly connection: number })
-  /** [all] A notice; as a request, [registry] refuses it where the user has too many channels. */
+  /** [all] A notice; as a request, [registry] refuses it where the user or the node has too many channels. */
   | {
       readonly op: 'openChannel'
       readonly connection: number
       readonly channel: number
       /** What the client calls it; undefined in protocols that number no channels. */
       readonly number?: number
+      readonly limit?: Limit
     }
   /** [all] Reply when unacknowledged messages are back in their queues. */
   | { readonly op: 'closeChannel'; readonly channel: number }
@@ -195,7 +201,7 @@ export type ControlOp =
       readonly queue: string
       /** The gateway has made the name: it may begin with `amq.`. */
       readonly generated?: boolean
-      /** Set by the shard or the journal of a cluster: see QueueDeclare in core/topology/registry-op.ts. */
+      /** Set by the shard or the journal of a cluster: see QueueDeclare in core/model/topology/registry-op.ts. */
       readonly serverName?: string
       readonly localShards?: readonly number[]
       readonly passive: boolean
@@ -225,6 +231,8 @@ export type ControlOp =
       readonly ifStream?: boolean
       readonly ifMarked?: MarkCondition | undefined
     }
+  /** [registry] */
+  | (QueueAlter & { readonly connection: number })
   /** [owner] */
   | { readonly op: 'queuePurge'; readonly connection: number; readonly queue: string }
   /** [owner]; any shard where the queue is `amq.rabbitmq.reply-to`. */
@@ -245,6 +253,8 @@ export type ControlOp =
       readonly credited?: boolean
       /** Deliveries say where in the queue their message is: the same place as long as it is there. */
       readonly positions?: boolean
+      /** What a quorum queue does if it takes back overdue deliveries. Without it, the channel is closed instead. */
+      readonly onTimeout?: TimeoutResponse | undefined
       /** In a cluster: the reply is to say how the consumer can go on under the next leader. */
       readonly resumable?: boolean
       /** In a cluster: the consumer has begun under an earlier leader, and goes on with this. */
@@ -263,13 +273,14 @@ export type ControlOp =
   /**
    * [registry] Reply once the connection is the only one of its vhost that goes by `name`. Who did
    * before hears `clientIdWanted` and gives it up by closing. `ifFree`: reply at once, and nobody has to
-   * give anything up.
+   * give anything up. `ifSameUser`: the same if another user has it.
    */
   | {
       readonly op: 'takeClientId'
       readonly connection: number
       readonly name: string
       readonly ifFree?: boolean
+      readonly ifSameUser?: boolean
       /** In a cluster: the connection had the name under the last leader. */
       readonly resumed?: boolean
     }
@@ -283,6 +294,8 @@ export type ControlOp =
     }
   /** [owner] Changes the prefetch of a consumer that has one. No reply. */
   | { readonly op: 'setPrefetch'; readonly consumer: number; readonly prefetch: number }
+  /** [owner] The consumer wants the scheduled messages with these deferral tokens now. No reply. */
+  | { readonly op: 'claimDeferred'; readonly consumer: number; readonly tokens: readonly string[] }
   /**
    * [owner] Reply when what the channel has settled there is as durable as its messages were. With `atOnce`, the
    * reply only shows that the shard has read so far. `leaving` are deliveries that a commit will settle for good. Their
@@ -301,7 +314,7 @@ export type ControlOp =
       readonly deliveryId: number
       readonly queue: string
     }
-  /** [all] `sink` is a consumer slot: see core/dispatch/gateway-subscriptions.ts. */
+  /** [all] `sink` is a consumer slot: see core/shard/dispatch/gateway-subscriptions.ts. */
   | { readonly op: 'openSubscription'; readonly subscription: number; readonly vhost: string }
   /** [all] Reply when it holds. `filter`: MQTT topic filter. */
   | {
@@ -314,10 +327,11 @@ export type ControlOp =
     }
   /** [the shard that asked] The answer to the event `awaitsWrites`. */
   | { readonly op: 'subscriptionWritten'; readonly subscription: number }
-  /** [any shard] The binding keys of all subscriptions to the exchange with this id. */
-  | { readonly op: 'subscriptionKeys'; readonly exchange: number; readonly version: number }
+  /** [any shard] The topic filters of all subscriptions to the exchange with this id. */
+  | { readonly op: 'subscriptionFilters'; readonly exchange: number; readonly version: number }
   | KeyValueOp
   | StreamOp
+  | StreamCopyOp
   /** [any shard] Whether the connection may publish to `exchange`, and `queue`, if given, is there. */
   | {
       readonly op: 'checkTarget'
@@ -329,6 +343,10 @@ export type ControlOp =
   | { readonly op: 'describeQueue'; readonly connection: number; readonly queue: string }
   /** [owner] Whether federated queues, given by their ids, need messages from their upstreams. */
   | { readonly op: 'queueDemand'; readonly queues: readonly number[] }
+  /** [every shard] Those of its queues in a vhost that have messages or clients. */
+  | { readonly op: 'queueUses'; readonly vhost: number }
+  /** [any shard] Whether the old broker of a migration routes for the vhost. */
+  | { readonly op: 'isMigrating'; readonly vhost: string }
   /** [any shard] `routingKey` undefined: any. */
   | {
       readonly op: 'listBindings'
@@ -338,8 +356,14 @@ export type ControlOp =
       readonly destinationKind: 'queue' | 'exchange'
       readonly routingKey: string | undefined
     }
-  /** [registry] */
-  | { readonly op: 'admin'; readonly command: OperatorCommand }
+  /** [registry] `user` has asked for it, and is named in events. */
+  | { readonly op: 'admin'; readonly command: OperatorCommand; readonly user?: string | undefined }
+  /** [registry] A notice with an event for `amq.rabbitmq.event`. */
+  | {
+      readonly op: 'publishEvent'
+      readonly key: string
+      readonly facts: Readonly<Record<string, unknown>>
+    }
   /**
    * [registry] The next part of all that is declared. From the first request on, `topologyChanged` tells
    * the gateway of every change.
@@ -362,7 +386,7 @@ export type ControlOp =
   /** [registry] Answers the event `question`. A notice. */
   | { readonly op: 'answerQuestion'; readonly question: number; readonly answer: Uint8Array }
 
-/** In a cluster, it is stored with a change, so that a repetition has no effect (core/failover/receipts.ts). */
+/** In a cluster, it is stored with a change, so that a repetition has no effect (core/cluster/failover/receipts.ts). */
 export interface Receipt {
   readonly key: string
   /** The keys of earlier ones, which are removed since their answers have arrived. */
@@ -390,12 +414,12 @@ export type KeyValueOp =
       readonly op: 'keyValueWrite'
       readonly table: string
       readonly rows: readonly WrittenRow[]
-      /** For each row, the connection for which it is written, or 0 (core/failover/row-authors.ts). */
+      /** For each row, the connection for which it is written, or 0 (core/cluster/failover/row-authors.ts). */
       readonly authors?: readonly number[]
       readonly receipt?: Receipt
       /** An earlier leader may have stored the receipt. */
       readonly isRepeated?: boolean
-      /** For a write that only deletes: a row stays unless its value begins with these bytes, given for each row. */
+      /** A row stays unless its value begins with these bytes, given for each row. */
       readonly ifHeads?: readonly Uint8Array[]
       /** The same by the SHA-256 of the whole value. */
       readonly ifDigests?: readonly Uint8Array[]
@@ -429,7 +453,7 @@ export type KeyValueOp =
       readonly after: Uint8Array | null
       /** Bytes of rows after which an answer ends. */
       readonly bytesMax: number
-      /** An answer ends before a larger value, or is `isTooLarge` if that comes first. The same minimum holds as above. */
+      /** An answer ends before a larger value, or has only its `largeKey` if that comes first. The same minimum holds as above. */
       readonly valueBytesMax?: number
       /** Only so many bytes of each value are wanted. The answer has their whole sizes. */
       readonly headBytes?: number
@@ -480,6 +504,15 @@ export type ShardEvent =
       readonly exchange: string
       readonly error: Refusal
     }
+  /** For AMQP 1.0: comes before the nack of the publish with this `sequence`, and says which queue has refused it. */
+  | {
+      readonly event: 'queueRefused'
+      readonly channel: number
+      readonly sequence: number
+      readonly queue: string
+      /** False: it is being deleted. */
+      readonly isFull: boolean
+    }
   /** Comes before the answer to a request that names a queue which is not where the gateway expects it. */
   | {
       readonly event: 'queuePlaced'
@@ -489,7 +522,7 @@ export type ShardEvent =
     }
   /** The queue is gone (or may no longer be read). */
   | { readonly event: 'consumerCancelled'; readonly consumer: number }
-  /** The shard waits until the deliveries so far are written to sockets: see core/dispatch/broadcasts.ts. */
+  /** The shard waits until the deliveries so far are written to sockets: see core/shard/dispatch/broadcasts.ts. */
   | { readonly event: 'awaitsWrites'; readonly subscription: number; readonly shard: number }
   /** A stream subscription's turn has come, or goes (see StreamOp). */
   | { readonly event: 'consumerActive'; readonly consumer: number; readonly active: boolean }
@@ -522,6 +555,13 @@ export type ShardEvent =
     }
   /** A delivery of the channel was not settled in time: the channel is to be closed. */
   | { readonly event: 'deliveryTimeout'; readonly channel: number; readonly timeoutMs: number }
+  /** These deliveries were not settled in time, and are back in their queue: see TimeoutResponse. */
+  | {
+      readonly event: 'deliveriesReleased'
+      readonly channel: number
+      readonly consumer: number
+      readonly deliveries: readonly number[]
+    }
   /** The connection publishes faster than it may: nothing of it is to be read for so long. */
   | { readonly event: 'connectionHeld'; readonly connection: number; readonly ms: number }
   /** The shard is far behind the connection, so that nothing of it is to be read; or no longer. */
@@ -539,19 +579,14 @@ export type ShardEvent =
   /** An operator closes the connection, or its vhost went. */
   | { readonly event: 'connectionClosed'; readonly connection: number; readonly error: Refusal }
 
+/** `cancel` ends the consumer. With `pause`, it gets no more until it has settled the deliveries that were taken back. */
+export type TimeoutResponse = 'cancel' | 'pause'
+
 /** A value in the key-value store counts as large if it has more bytes than this. */
 export const largeValueBytes: number = 16 * 1024
 
 /** Stands for the subscription in `awaitsWrites` if the shard asks about all deliveries. No slot has this number. */
 export const wholeGateway = 0
-
-// Without `variableMapSize`, an object with more than 65,535 fields would throw and end its thread.
-const packr = new Packr({
-  variableMapSize: true,
-  useRecords: false,
-  mapsAsObjects: true,
-  useToJSON: false,
-})
 
 /** msgpack of a control payload. */
 export function pack(value: unknown): Uint8Array {

@@ -57,8 +57,8 @@ export interface DelayedPage {
   readonly count: number
   /** Those of each part are in the order in which they are due. */
   readonly items: readonly DelayedMessage[]
-  /** For each part, the last message that was looked at. A shard of an earlier version tells none. */
-  readonly stops?: readonly DelayStop[] | undefined
+  /** For each part, the last message that was looked at. */
+  readonly stops: readonly DelayStop[]
 }
 
 export interface DelayStop {
@@ -72,8 +72,7 @@ export interface DelayedMessage {
   readonly id: string
   /** Milliseconds since 1970. */
   readonly dueAt: number
-  /** A shard of an earlier version tells none. */
-  readonly place?: DelayPlace
+  readonly place: DelayPlace
   /** Undefined if it could not be read. */
   readonly content?: MessageContent | undefined
   readonly isOnDisk?: boolean

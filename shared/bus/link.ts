@@ -84,7 +84,7 @@ export const NodeWord = {
   /** As `alarmCopies`, for the KiB of all messages, and of the dead letters among them. */
   alarmKibibytes: 6,
   alarmDeadKibibytes: 7,
-  /** Each is 1 at that `DiskShortage` or beyond (see core/supervisor/disk-watch.ts). Only a cluster sets the first. */
+  /** Each is 1 at that `DiskShortage` or beyond (see core/node/supervisor/disk-watch.ts). Only a cluster sets the first. */
   severeDisk: 8,
   criticalDisk: 9,
   /** 1 while the logs have to keep their files small. */

@@ -6,6 +6,7 @@ import type { MessagePort } from 'node:worker_threads'
 import type { AuditEntry } from '../audit.ts'
 import type { ClusterMember, ClusterReport } from '../cluster.ts'
 import type { ListeningAddress } from '../listening-address.ts'
+import type { LiveSettings, NodeAnswer, NodeRequest } from '../node-control.ts'
 import type { CounterMemory } from '../statistics/counter-table.ts'
 import type { KeptTlsFiles } from '../tls-check.ts'
 import type { ArenaMemory } from './arena.ts'
@@ -33,6 +34,8 @@ export interface NodeFacts {
   /** Bytes of memory above which publishers are blocked, and of free disk space below which they are. */
   readonly memoryLimit: number
   readonly diskLimit: number
+  /** See logLocations in core/node/logging/log-routes.ts. */
+  readonly logFiles?: readonly string[]
   /** The node is a broker for tests, which writes no files. */
   readonly isInMemory?: boolean
 }
@@ -43,7 +46,7 @@ export interface ShardStart {
   readonly shards: number
   readonly arena: ArenaMemory
   readonly nodeWords: SharedArrayBuffer
-  /** What all shards know of publish rates (core/state/publish-rates.ts). */
+  /** What all shards know of publish rates (core/shard/state/publish-rates.ts). */
   readonly rates: SharedArrayBuffer
   /** Doorbell memory of every shard, by index. */
   readonly bells: readonly SharedArrayBuffer[]
@@ -58,7 +61,7 @@ export interface ShardStart {
   readonly stoppedCleanly: boolean
   /** When more bytes of slabs are in use, queues keep no messages in memory that are on disk too. */
   readonly memoryBudget: number
-  /** See core/state/copy-limit.ts. */
+  /** See core/shard/state/copy-limit.ts. */
   readonly alarmCopiesMax: number
   /** To the thread that keeps the metadata; undefined on shards other than the registry's. */
   readonly metadata: MessagePort | undefined
@@ -111,10 +114,13 @@ export interface LogStart {
   readonly shardBell: SharedArrayBuffer
 }
 
-/** To all threads, again and again while a memory alarm lasts (see shared/garbage.ts). */
+/** To all threads: again and again while a memory alarm lasts, or when the node has become quiet. */
 export interface CollectMail {
   readonly mail: 'collectGarbage'
+  readonly quietAfter?: QuietAfter
 }
+
+export type QuietAfter = 'start' | 'load'
 
 /**
  * Main thread -> log thread: a gateway has been started, or has gone, that waits for the log itself
@@ -135,6 +141,17 @@ export type LogMail =
 export interface PauseMail {
   readonly mail: 'pause'
   readonly memory: SharedArrayBuffer
+}
+
+/** A line for `amq.rabbitmq.log`. */
+export interface LogLine {
+  /** Its routing key. */
+  readonly level: string
+  readonly text: string
+  readonly isJson: boolean
+  /** Milliseconds since 1970. */
+  readonly time: number
+  readonly node: string
 }
 
 /** Main thread -> shard. */
@@ -158,6 +175,7 @@ export type ShardMail =
       readonly request: number
       readonly command: OperatorCommand
     }
+  | { readonly mail: 'logLines'; readonly lines: readonly LogLine[] }
   /** All clients are gone. The shard only ends what it has begun with other shards, and then reports `finished`. */
   | { readonly mail: 'finish' }
   | { readonly mail: 'stop' }
@@ -205,15 +223,24 @@ export type GatewayMail =
       readonly keptTlsFiles?: KeptTlsFiles | undefined
       /** The HTTP listeners of a cluster node open only when it leads, which is too late to refuse their settings. */
       readonly checksAllTls?: boolean
+      /** Other gateways of this node have opened the ports that it shares with them. */
+      readonly joinsPorts?: boolean
     }
+  /** See core/node/supervisor/ticket-secrets.ts. */
+  | { readonly mail: 'ticketSecret'; readonly secret: Uint8Array }
   | { readonly mail: 'reloadTls' }
   | { readonly mail: 'shutdown'; readonly reason: string }
   /** To the gateway that shows it: some gateway listens there. */
   | ({ readonly mail: 'listening' } & ListeningAddress)
+  /** To the same gateway: the node serves, so its counters get a history from now on. */
+  | { readonly mail: 'keepStatistics' }
   /** To the same gateway: there is time to load what answers requests. A later `listen` waits for that. */
   | { readonly mail: 'loadApi' }
   /** To the same gateway, on the leader of a cluster: how the nodes are. */
   | { readonly mail: 'members'; readonly members: readonly ClusterMember[] }
+  /** To the same gateway: an operator has changed the settings of the node. */
+  | { readonly mail: 'live'; readonly live: LiveSettings }
+  | { readonly mail: 'nodeAnswer'; readonly id: number; readonly answer: NodeAnswer }
   /** To all gateways of a leader: another node is about to lead. */
   | { readonly mail: 'handingOver' }
 
@@ -228,7 +255,14 @@ export type ThreadReport =
     }
   /** Every listener of a gateway is open. */
   | { readonly report: 'serving' }
-  /** An operator has asked by the HTTP API for what SIGHUP does. */
+  /** The mail `nodeAnswer` with the same `id` follows. */
+  | {
+      readonly report: 'askNode'
+      readonly id: number
+      readonly node: string
+      readonly request: NodeRequest
+    }
+  /** An operator has asked by the HTTP API that the certificates are read again. */
   | { readonly report: 'reloadAsked' }
   | ({ readonly report: 'cluster' } & ClusterReport)
   | { readonly report: 'audit'; readonly entry: AuditEntry }

@@ -1,4 +1,4 @@
-// Ties the deletion of a queue to what an operator has seen of it (core/state/queue-marks.ts).
+// Ties the deletion of a queue to what an operator has seen of it (core/shard/state/queue-marks.ts).
 
 export interface MarkCondition {
   readonly mark: string

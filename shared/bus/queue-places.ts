@@ -1,5 +1,5 @@
 // What a gateway knows about queues that are not on the shard which their name gives. A cluster with several
-// leaders puts such queues on the node of their client (core/topology/queue-locator.ts).
+// leaders puts such queues on the node of their client (core/model/topology/queue-locator.ts).
 //
 // An entry may be missing or out of date. That costs a detour, but is never wrong: any shard forwards a message,
 // and it answers a request for another shard's queue with the event `queuePlaced` and a refusal `isElsewhere`.

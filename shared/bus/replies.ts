@@ -1,7 +1,9 @@
 // What shards answer to control ops: the fields of every reply, by the name of its op.
 
 import type { Refusal } from '../errors.ts'
+import type { QueueUse } from '../links/migration.ts'
 import type { FieldTable } from '../message/value.ts'
+import type { Held } from '../stream/copy.ts'
 import type { OffsetSpec } from '../stream/log-cursor.ts'
 import type { StoredPassword } from '../topology/passwords.ts'
 import type { TopologyChange } from '../topology/topology-change.ts'
@@ -54,6 +56,8 @@ export interface Replies {
   readonly queueUnbind: Done
   /** How many messages were deleted with the queue; 0 where there was none. */
   readonly queueDelete: { readonly messages: number }
+  /** The arguments that the queue has afterwards. */
+  readonly queueAlter: { readonly arguments: FieldTable }
   readonly queuePurge: { readonly messages: number }
   /**
    * Comes before the first delivery. `replyTo`: of a consumer of `amq.rabbitmq.reply-to` alone, the
@@ -70,19 +74,18 @@ export interface Replies {
   readonly cancel: Done
   /** Only refusals come as a reply. A message, or that there is none, comes as a `got` record. */
   readonly get: never
-  /** False: `ifFree` was asked for, and another connection has the name. */
+  /** False: `ifFree` or `ifSameUser` was asked for, and another connection has the name. */
   readonly takeClientId: { readonly taken: boolean }
   readonly findClients: { readonly isOpen: readonly boolean[] }
   /** For each question why the user may not, or null where the user may. */
   readonly checkAccess: { readonly refused: readonly (Refusal | null)[] }
-  /** `hasForgotten` answers `leaving`. In a cluster, a leader of an earlier build does not know that. */
-  readonly sync: { readonly hasForgotten?: true }
+  readonly sync: Done
   /** `moved` is false if the log has no room now. `ready` messages wait in the target queue. */
   readonly transfer: { readonly moved: boolean; readonly ready: number }
   readonly bindSubscription: Done
   readonly unbindSubscription: Done
-  /** The keys are left out if the version is that of the request. Version 0 has none. */
-  readonly subscriptionKeys: { readonly version: number; readonly keys: readonly string[] }
+  /** The filters are left out if the version is that of the request. Version 0 has none. */
+  readonly subscriptionFilters: { readonly version: number; readonly filters: readonly string[] }
   /** Comes when the rows are on disk. */
   readonly keyValueWrite: {
     /** The rows that the quota has left out, each with the size of its value. */
@@ -100,10 +103,9 @@ export interface Replies {
   readonly keyValueScan: LargeVersion & {
     readonly rows: readonly (readonly [key: Uint8Array, value: Uint8Array])[]
     readonly next: Uint8Array | null
-    /** For `headBytes`. A node of an older version gives whole values instead. */
+    /** For `headBytes`. */
     readonly sizes?: readonly number[]
-    readonly isTooLarge?: true
-    /** The key of the row that is too large, without the prefix. A node of an older version does not tell it. */
+    /** The key of the row that is too large, without the prefix. */
     readonly largeKey?: Uint8Array
   }
   readonly checkTarget: Done
@@ -122,6 +124,8 @@ export interface Replies {
    * number of messages that wait in it, negated.
    */
   readonly queueDemand: { readonly demands: readonly number[] }
+  readonly queueUses: { readonly uses: readonly QueueUse[]; readonly delayedByExchanges: number }
+  readonly isMigrating: { readonly isMigrating: boolean }
   readonly listBindings: {
     readonly bindings: readonly { readonly routingKey: string; readonly arguments: FieldTable }[]
   }
@@ -150,6 +154,8 @@ export interface Replies {
     readonly offsets: readonly (readonly [name: string, offset: number])[]
     readonly sequences: readonly (readonly [reference: string, sequence: number])[]
   }
+  readonly streamTakeHeld: { readonly held: readonly Held[] }
+  readonly streamStoreTracking: Done
   readonly streamStats: {
     readonly first: number
     readonly end: WireStreamEnd

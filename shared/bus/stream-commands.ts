@@ -1,6 +1,7 @@
 // Commands of operators on streams: what is in them, and how far their consumers have come.
 
 import type { Done } from './answered.ts'
+import type { JobProgress } from './job-progress.ts'
 import type { MessageContent } from './message-content.ts'
 
 interface StreamName {
@@ -40,6 +41,23 @@ export type StreamCommand =
       readonly expected: number
       readonly id?: number | undefined
     })
+  | (StreamName & {
+      /** Copies messages to `to`. It is a job like that of `moveMessages`. */
+      readonly op: 'replayStream'
+      /** An exchange is named by its id, so that it is the one for which permissions were checked. */
+      readonly to:
+        | { readonly queue: string }
+        | { readonly exchangeId: number; readonly routingKey?: string | undefined }
+      /** The first offset, and the one behind the last. Messages that come later are never copied. */
+      readonly from: number
+      readonly end: number
+      /** Only messages that have this text. */
+      readonly search?: string | undefined
+      /** Only messages whose header `x-stream-filter-value` is one of these. */
+      readonly filter?: readonly string[] | undefined
+      /** Messages a second; undefined: as many as there is room for. */
+      readonly rate?: number | undefined
+    })
 
 export interface StreamReplies {
   readonly peekStream: StreamSpan & {
@@ -61,6 +79,7 @@ export interface StreamReplies {
     readonly storedCount: number
   }
   readonly resetOffset: Done
+  readonly replayStream: JobProgress
 }
 
 export interface StreamSpan {

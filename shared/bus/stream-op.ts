@@ -3,6 +3,8 @@
 // subscriptions, the gateway reads the stream's files itself, and the shard only says how far they
 // are complete.
 
+import type { Relayed, Tracking } from '../stream/copy.ts'
+import type { OffsetSpec } from '../stream/log-cursor.ts'
 import type { Partitioning } from '../topology/super-streams.ts'
 
 /** How far a stream is on disk: see StreamEnd in shared/stream/chunk.ts. */
@@ -24,6 +26,8 @@ export type StreamOp =
       readonly channel: number
       readonly stream: string
       readonly reference: string
+      /** Its batches are chunks that a migration copies (shared/stream/copy.ts). */
+      readonly isCopy?: boolean
       /** In a cluster: an earlier leader has accepted this publisher. */
       readonly resumed?: boolean
     }
@@ -50,6 +54,8 @@ export type StreamOp =
       readonly singleActive: boolean
       /** The super stream that this stream is a partition of; empty if there is none. */
       readonly superStream: string
+      /** Where it begins, unless its client says that later. */
+      readonly from?: OffsetSpec | undefined
       /** In a cluster: an earlier leader has accepted this subscription, to the stream with this id and at this time. */
       readonly resumed?: {
         readonly stream: number
@@ -64,6 +70,12 @@ export type StreamOp =
   | { readonly op: 'streamUnsubscribe'; readonly subscription: number }
   /** [owner] The subscription sends nothing more, so another one may begin. No answer. */
   | { readonly op: 'streamStopped'; readonly subscription: number }
+  /** [any shard] What the gateway has counted since it last told. No answer. */
+  | {
+      readonly op: 'streamCounts'
+      readonly delivered: number
+      readonly errors: readonly (readonly [code: number, count: number])[]
+    }
   /** [owner] Remembers how far the consumer of that name has come. No answer. */
   | {
       readonly op: 'streamStoreOffset'
@@ -101,3 +113,15 @@ export type StreamOp =
       /** What a client is about to create. If only a beginning of that exists, the refusal has the reason `precondition`. */
       readonly wanted?: Partitioning
     }
+
+/** [owner] Requests of a migration about a stream that it copies. */
+export type StreamCopyOp = {
+  readonly connection: number
+  readonly stream: string
+} /** Takes what waits for the old broker, and was not given to this connection yet. It waits a moment for some. */ & (
+  | { readonly op: 'streamTakeHeld' }
+  /** No answer. */
+  | { readonly op: 'streamRelayed'; readonly results: readonly Relayed[] }
+  /** Answered when it is on disk. */
+  | ({ readonly op: 'streamStoreTracking'; readonly ifMissing?: boolean } & Tracking)
+)

@@ -65,7 +65,7 @@ export const Record = {
   forward: 14,
   /**
    * Shard -> shard: the next messages that were forwarded with a 1 are as safe as their queues
-   * promise, or were refused. [1] count [2] 0 ack, 1 nack
+   * promise, or were refused. [1] count [2] 0 ack; for a nack 1, plus the id of the queue if known
    */
   forwarded: 15,
   /**
@@ -78,7 +78,7 @@ export const Record = {
    * Shard -> gateway: how much credit a receiver of AMQP 1.0 has left, since it asked (drain or
    * echo). It comes behind the deliveries that it counts. [1] consumer [2] delivery-count of the
    * sender [3] credit left [4] messages that wait [5] LinkFlag.drain: what credit was left has been
-   * used up
+   * used up. LinkFlag.active or inactive: see there
    */
   linkState: 17,
   /**
@@ -122,7 +122,7 @@ export const FirstOutcome = {
   refused: 1,
   /**
    * Its queues have it, but its sender may still be refused. Duplicates that wait find that out by
-   * themselves, and the id is forgotten. Earlier versions take this for `safe`.
+   * themselves, and the id is forgotten.
    */
   unsure: 2,
 } as const
@@ -153,6 +153,10 @@ export const LinkFlag = {
   drain: 1,
   /** The receiver wants to know how its link stands: a linkState follows. */
   echo: 2,
+  /** In a linkState that nobody has asked for: the receiver of a quorum queue is served from now on. */
+  active: 4,
+  /** The same: it waits behind the single active consumer. */
+  inactive: 8,
 } as const
 
 /** Flags of publish, deliver, got and forward. */
@@ -193,6 +197,10 @@ export const EntryFlag = {
    * `reject-publish-dlx` must not dead-letter it, or each attempt would leave one more copy.
    */
   staysIfRefused: 8192,
+  /** In `publish` and `forward`: the props contain the priority 0, which a quorum queue tells from none. */
+  zeroPriority: 0x100_0000,
+  /** In `publish` and `forward`: the props contain the header `x-opt-delivery-time`. */
+  deliveryTime: 0x200_0000,
 } as const
 
 /**
@@ -208,6 +216,12 @@ export const EntryForm = {
 /** In the flags of publish and forward, bits 16-23 are the message's priority; 0 if it has none. */
 export const priorityShift = 16
 
+/** The flags of a publish that tell a priority; -1 stands for none. */
+export function priorityFlagsOf(priority: number): number {
+  if (priority < 0) return 0
+  return priority === 0 ? EntryFlag.zeroPriority : priority << priorityShift
+}
+
 /** The priority in flags of a publish. */
 export function priorityOf(flags: number): number {
   return (flags >>> priorityShift) & 255
@@ -215,7 +229,8 @@ export function priorityOf(flags: number): number {
 
 /**
  * Quorum queues count how often a message was delivered in vain, and say so in the flags of deliver and
- * got: bits 12-21 are the deliveries that failed, bits 22-31 all that came back. Counts stop at 1023.
+ * got: bits 12-21 are the deliveries that failed, bits 22-31 all that came back. Counts stop at 1023. Classic
+ * queues tell the former, and only to receivers of AMQP 1.0.
  */
 export const failedShift = 12
 export const acquiredShift = 22

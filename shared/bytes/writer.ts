@@ -3,6 +3,7 @@
 // end of this file.
 
 import { Buffer } from 'node:buffer'
+import { copyBytes } from './copy.ts'
 import { utf8Size } from './utf8.ts'
 
 /** ASCII of up to this length is copied faster than a Buffer is made for it. */
@@ -123,6 +124,12 @@ export class Writer {
   raw(bytes: Uint8Array): void {
     const from = this.reserve(bytes.length)
     this.bytes.set(bytes, from)
+  }
+
+  /** The bytes of `source[from..to)`. `source` should be used often, since it gets a view. */
+  range(source: Uint8Array, from: number, to: number): void {
+    const at = this.reserve(to - from)
+    copyBytes(source, from, this.bytes, at, to - from)
   }
 
   /** Makes room for `size` bytes, goes past them, and gives the position of the first. */

@@ -12,7 +12,7 @@ export const clusterSettings = {
   'cluster_formation.classic_config.nodes': {
     type: 'list',
     default: [],
-    doc: "RabbitMQ's way to write `cluster.nodes`, with one node on each line.",
+    doc: "RabbitMQ's way to write `cluster.nodes`, with one node on each line. A list of this node alone means a single node.",
   },
   'cluster_formation.peer_discovery_backend': {
     type: 'enum',
@@ -32,6 +32,18 @@ export const clusterSettings = {
     type: 'string',
     default: '',
     doc: 'For discovery by DNS: a name that resolves to the IPv4 addresses of all nodes. Their host names come from reverse lookups.',
+  },
+  'cluster_formation.k8s.seed_node': {
+    type: 'string',
+    default: '',
+    doc: 'For discovery in Kubernetes: a pod, as `rabbit@mq-0.mq`, of the StatefulSet that forms the cluster. Pods of other sets ask to join it. Empty: the set of this pod.',
+  },
+  'cluster_formation.k8s.ordinal_start': {
+    type: 'integer',
+    default: 0,
+    min: 0,
+    max: 1000000,
+    doc: 'The number of the first pod of that StatefulSet.',
   },
   'cluster_formation.target_cluster_size_hint': {
     type: 'integer',
@@ -60,6 +72,11 @@ export const clusterSettings = {
     max: 65533,
     doc: 'Port for connections between nodes. nats-server takes the next two: the first on loopback only, the second for replication.',
   },
+  'distribution.listener.interface': {
+    type: 'string',
+    default: '',
+    doc: "The address on which a node of a cluster listens for the others. Empty: the address in the node's name, or all if that has a host name.",
+  },
   'cluster.nats_server': {
     type: 'string',
     default: 'nats-server',
@@ -82,7 +99,7 @@ export const clusterSettings = {
   'cluster.standby': {
     type: 'boolean',
     default: true,
-    doc: 'A follower keeps the threads of a broker ready, with the topology and the retained messages, so that it takes over sooner when the leader crashes. This costs it some of the memory and disk space that it needs as the leader. With several `cluster.leaders`, a node has a standby for each group that it does not lead, but only while it has memory to spare.',
+    doc: 'A follower keeps a broker ready, so that it takes over sooner after a crash. That costs memory and disk space.',
   },
   'cluster.replicate_transient': {
     type: 'enum',
@@ -115,7 +132,9 @@ type NodeLists = {
 /** The nodes as they are written in the configuration. */
 export function configuredNodes(config: NodeLists): readonly string[] {
   const listed = config['cluster.nodes'].split(/[\s,]+/).filter(Boolean)
-  return listed.length > 0 ? listed : config['cluster_formation.classic_config.nodes']
+  const classic = config['cluster_formation.classic_config.nodes']
+  // Templates list the only node of a small installation too.
+  return listed.length > 0 || classic.length === 1 ? listed : classic
 }
 
 export function usesDns(config: NodeLists): boolean {

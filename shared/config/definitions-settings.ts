@@ -28,7 +28,7 @@ export const definitionsSettings = {
     type: 'enum',
     values: ['verify_peer', 'verify_none'],
     default: 'verify_peer',
-    doc: 'Whether the certificate of that web server is checked.',
+    doc: 'Whether the certificate of the server is verified.',
   },
   'definitions.tls.cacertfile': {
     type: 'string',
@@ -38,7 +38,7 @@ export const definitionsSettings = {
   'definitions.tls.certfile': {
     type: 'string',
     default: '',
-    doc: 'PEM file with the certificate that is shown to that web server.',
+    doc: 'PEM file with the client certificate for that server.',
   },
   'definitions.tls.keyfile': {
     type: 'string',
@@ -49,7 +49,7 @@ export const definitionsSettings = {
     type: 'string',
     default: '',
     secret: true,
-    doc: 'Passphrase of that private key.',
+    doc: 'Passphrase of that key.',
   },
 } as const
 

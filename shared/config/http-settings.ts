@@ -1,5 +1,13 @@
 // Settings of the HTTP API (`management.*`) and of the metrics for Prometheus.
 
+const sockets = {
+  type: 'integer',
+  default: 'infinity',
+  min: 1,
+  max: 1000000000,
+  doc: 'Sockets on each of these listeners. Further ones are closed.',
+} as const
+
 export const httpSettings = {
   'management.tcp': {
     type: 'listeners',
@@ -23,6 +31,10 @@ export const httpSettings = {
     max: 86400000,
     doc: 'How long a client may take to send the headers of a request. A whole request may take 30 times as long.',
   },
+  'management.tcp.max_connections': sockets as typeof sockets,
+  'management.ssl.max_connections': sockets as typeof sockets,
+  'prometheus.tcp.max_connections': sockets as typeof sockets,
+  'prometheus.ssl.max_connections': sockets as typeof sockets,
   'management.path_prefix': {
     type: 'string',
     default: '',
@@ -68,6 +80,11 @@ export const httpSettings = {
     type: 'string',
     default: '',
     doc: 'The header `Strict-Transport-Security`, such as `max-age=31536000`.',
+  },
+  'management.headers.referrer_policy': {
+    type: 'string',
+    default: '',
+    doc: 'The header `Referrer-Policy` of all answers. Without it, the management page has `no-referrer`.',
   },
   'management.headers.frame_options': {
     type: 'enum',

@@ -5,7 +5,7 @@ export const loginSettings = {
   auth_backends: {
     type: 'map',
     default: [],
-    doc: 'The [backends](../../gateways/login/README.md) that a login tries, in order: `.1 = ldap`, `.2 = internal`; also `http`, `oauth2`, `cache` and `internal_loopback`. `.1.authn` and `.1.authz` name one for authentication and another for authorization. Unset: `internal`.',
+    doc: 'The [backends](../operate/logins.md) that a login tries, in order: `.1 = ldap`, `.2 = internal`; also `http`, `oauth2`, `cache` and `internal_loopback`. `.1.authn` and `.1.authz` name one for authentication and another for authorization. Unset: `internal`.',
   },
   'auth_cache.cached_backend': {
     type: 'string',
@@ -93,7 +93,7 @@ export const loginSettings = {
     type: 'enum',
     values: ['verify_peer', 'verify_none'],
     default: 'verify_peer',
-    doc: 'Whether the certificate of the web service is verified.',
+    doc: 'Whether the certificate of the server is verified.',
   },
   'auth_http.ssl_options.cacertfile': {
     type: 'string',
@@ -103,7 +103,7 @@ export const loginSettings = {
   'auth_http.ssl_options.certfile': {
     type: 'string',
     default: '',
-    doc: 'PEM file with the client certificate for the web service.',
+    doc: 'PEM file with the client certificate for that server.',
   },
   'auth_http.ssl_options.keyfile': {
     type: 'string',
@@ -266,7 +266,7 @@ export const loginSettings = {
     type: 'enum',
     values: ['verify_peer', 'verify_none'],
     default: 'verify_peer',
-    doc: 'Whether the certificate of the directory is verified.',
+    doc: 'Whether the certificate of the server is verified.',
   },
   'auth_ldap.ssl_options.cacertfile': {
     type: 'string',
@@ -276,7 +276,7 @@ export const loginSettings = {
   'auth_ldap.ssl_options.certfile': {
     type: 'string',
     default: '',
-    doc: 'PEM file with the client certificate for the directory.',
+    doc: 'PEM file with the client certificate for that server.',
   },
   'auth_ldap.ssl_options.keyfile': {
     type: 'string',
@@ -313,7 +313,7 @@ export const loginSettings = {
   'auth_oauth2.resource_server_type': {
     type: 'string',
     default: '',
-    doc: 'The `type` of the [rich authorization requests](../../gateways/login/OAUTH.md#rich-authorization-requests) for this broker; unset: none count.',
+    doc: 'The `type` of the [rich authorization requests](../operate/oauth.md#rich-authorization-requests) for this broker; unset: none count.',
   },
   'auth_oauth2.issuer': {
     type: 'string',
@@ -329,6 +329,16 @@ export const loginSettings = {
     type: 'map',
     default: [],
     doc: 'Parameter of the request for the discovery document, such as `appid`.',
+  },
+  'auth_oauth2.discovery.verify_issuer': {
+    type: 'boolean',
+    default: true,
+    doc: 'Keys are discovered only from a document that lies below the `issuer` which it names.',
+  },
+  'auth_oauth2.discovery.verify_https_endpoints': {
+    type: 'boolean',
+    default: true,
+    doc: 'Discovered endpoints need HTTPS, unless they are on this machine. Without it, whoever can change the traffic can sign tokens.',
   },
   'auth_oauth2.authorization_endpoint': {
     type: 'string',
@@ -376,6 +386,17 @@ export const loginSettings = {
     default: true,
     doc: 'Whether the claim `iss` must be `issuer`, if that is set. The issuer that its discovery document names is accepted too.',
   },
+  'auth_oauth2.require_exp': {
+    type: 'boolean',
+    default: true,
+    doc: 'Whether tokens must have the claim `exp`. One without it is valid as long as its key is.',
+  },
+  'auth_oauth2.scope_pattern_syntax': {
+    type: 'enum',
+    values: ['wildcard', 'regex'],
+    default: 'wildcard',
+    doc: 'Whether the parts of scopes have `*` as a wildcard, or are regular expressions.',
+  },
   'auth_oauth2.scope_prefix': {
     type: 'string',
     default: '{resource_server_id}.',
@@ -394,14 +415,14 @@ export const loginSettings = {
   'auth_oauth2.preferred_username_claims': {
     type: 'list',
     default: [],
-    doc: 'Claims that name the user, tried before `sub` and `client_id`.',
+    doc: 'Claims that name the user, tried before `sub` and `client_id`. Without any of them, the user is `unknown`.',
   },
   'auth_oauth2.https.verify': {
     type: 'enum',
     values: ['verify_peer', 'verify_none'],
     aliases: ['auth_oauth2.https.peer_verification'],
     default: 'verify_peer',
-    doc: 'Whether the certificate of the provider is verified.',
+    doc: 'Whether the certificate of the server is verified.',
   },
   'auth_oauth2.https.cacertfile': {
     type: 'string',
@@ -411,7 +432,7 @@ export const loginSettings = {
   'auth_oauth2.https.certfile': {
     type: 'string',
     default: '',
-    doc: 'PEM file with the client certificate for the provider.',
+    doc: 'PEM file with the client certificate for that server.',
   },
   'auth_oauth2.https.keyfile': {
     type: 'string',
@@ -426,12 +447,14 @@ export const loginSettings = {
       oauth_provider_id: 'string',
       resource_server_type: 'string',
       verify_aud: 'boolean',
+      require_exp: 'boolean',
+      scope_pattern_syntax: ['wildcard', 'regex'],
       scope_prefix: 'string',
       additional_scopes_key: 'string',
       scope_aliases: 'map',
       preferred_username_claims: 'list',
     },
-    doc: 'A [further resource server](../../gateways/login/OAUTH.md#several-resource-servers-and-providers), whose audience is `id`, or else NAME. It inherits the fields that it does not set from `auth_oauth2.FIELD`.',
+    doc: 'A [further resource server](../operate/oauth.md#several-resource-servers-and-providers), whose audience is `id`, or else NAME. It inherits the fields that it does not set from `auth_oauth2.FIELD`.',
   },
   'auth_oauth2.oauth_providers': {
     type: 'map',
@@ -441,6 +464,8 @@ export const loginSettings = {
       verify_issuer: 'boolean',
       discovery_endpoint_path: 'string',
       discovery_endpoint_params: 'map',
+      'discovery.verify_issuer': 'boolean',
+      'discovery.verify_https_endpoints': 'boolean',
       authorization_endpoint: 'string',
       token_endpoint: 'string',
       end_session_endpoint: 'string',
@@ -469,7 +494,7 @@ export const loginSettings = {
     type: 'enum',
     values: ['sp_initiated', 'idp_initiated'],
     default: 'sp_initiated',
-    doc: 'With `idp_initiated`, the page asks for no token itself, and gets it from [a portal or a proxy](../../gateways/login/OAUTH.md#a-portal-or-a-proxy-in-front-of-the-page).',
+    doc: 'With `idp_initiated`, the page asks for no token itself, and gets it from [a portal or a proxy](../operate/oauth.md#a-portal-or-a-proxy-in-front-of-the-page).',
   },
   'management.oauth_provider_url': {
     type: 'string',
@@ -545,10 +570,12 @@ export const loginSettings = {
     values: [
       'rabbit_password_hashing_sha256',
       'rabbit_password_hashing_sha512',
+      'rabbit_password_hashing_md5',
+      'rabbit_password_hashing_pbkdf2_sha256',
       'warren_password_hashing_scrypt',
     ],
     default: 'rabbit_password_hashing_sha256',
-    doc: 'How new passwords are hashed. RabbitMQ cannot verify scrypt hashes.',
+    doc: 'How new passwords are hashed. PBKDF2 and scrypt are far harder to crack than the others, but RabbitMQ cannot verify scrypt.',
   },
   password_max_age: {
     type: 'integer',

@@ -27,6 +27,13 @@ export const mqttSettings = {
     default: 'amq.topic',
     doc: 'Topic exchange that MQTT publishes to and subscribes from.',
   },
+  'mqtt.max_connections': {
+    type: 'integer',
+    default: 'infinity',
+    min: 0,
+    max: 1000000000,
+    doc: 'MQTT connections to this node, those over WebSocket included.',
+  },
   'mqtt.login_timeout': {
     type: 'duration',
     default: 10000,
@@ -62,7 +69,7 @@ export const mqttSettings = {
     default: 0,
     min: 0,
     max: 65535,
-    doc: 'Messages of QoS 1 and 2 that an MQTT client may have unacknowledged; a client of MQTT 5 may allow fewer. 0: 10 as in RabbitMQ, and of QoS 1 up to 1000 while the client acknowledges that many within 20 ms. Devices that are to get many messages a second over a slow network want a large number.',
+    doc: 'Messages of QoS 1 and 2 that an MQTT client may have unacknowledged; a client of MQTT 5 may allow fewer. 0: 10 as in RabbitMQ, and of QoS 1 up to 1000 while the client acknowledges that many within 20 ms. Slow networks want a large number.',
   },
   'mqtt.receive_maximum': {
     type: 'integer',
@@ -83,18 +90,16 @@ export const mqttSettings = {
   },
   'mqtt.retained_message_store.max_messages': {
     type: 'integer',
-    default: 100000,
+    default: 'infinity',
     min: 0,
     max: 4294967295,
-    infinityIsMax: true,
     doc: 'Retained messages per virtual host. At the limit, stored ones can still be replaced and deleted.',
   },
   'mqtt.retained_message_store.max_size_bytes': {
     type: 'integer',
-    default: 1073741824,
+    default: 'infinity',
     min: 0,
     max: 9007199254740991,
-    infinityIsMax: true,
     doc: 'Bytes of the retained messages per virtual host, with their topics and properties.',
   },
   'mqtt.topic_alias_maximum': {

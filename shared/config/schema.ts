@@ -1,12 +1,15 @@
 // Every setting of Warren, once: rabbitmq.conf key, kind, bounds, default and its explanation. The
-// type `Config`, the loader, `warren config` and the tables in core/config/SETTINGS.md all come from
+// type `Config`, the loader, `warren config` and the tables in docs/reference/settings.md all come from
 // here. Keys that RabbitMQ has keep its name, unit and default; the others are Warren's own. A change
-// takes effect at the next start.
+// takes effect at the next start, but for those in core/node/config/changes.ts.
 
 import { clusterSettings } from './cluster-settings.ts'
 import { definitionsSettings } from './definitions-settings.ts'
+import { eventSettings } from './event-settings.ts'
 import { httpSettings } from './http-settings.ts'
-import { linkSettings } from './link-settings.ts'
+import { interceptorSettings } from './interceptor-settings.ts'
+import { linkSettings, linkTlsSettings } from './link-settings.ts'
+import { logSettings } from './log-settings.ts'
 import { loginSettings } from './login-settings.ts'
 import { mqttSettings } from './mqtt-settings.ts'
 import { securitySettings } from './security-settings.ts'
@@ -15,18 +18,29 @@ import { stompSettings } from './stomp-settings.ts'
 import { streamSettings } from './stream-settings.ts'
 import { webTlsSettings } from './tls-settings.ts'
 import { vhostSettings } from './vhost-settings.ts'
+import { websocketSettings } from './websocket-settings.ts'
 
 const ownSettings = {
   'listeners.tcp': {
     type: 'listeners',
     default: [{ name: 'default', host: '', port: 5672 }],
     env: 'RABBITMQ_NODE_PORT',
-    doc: 'Where AMQP is served. Setting any listener replaces the default one.',
+    takesPaths: true,
+    doc: 'Where AMQP is served, also on a [Unix socket](../operate/configuration.md#unix-sockets). Setting any listener replaces the default one.',
   },
   'listeners.ssl': {
     type: 'listeners',
     default: [],
+    takesPaths: true,
     doc: 'Where AMQP over TLS is served, usually on 5671; needs a certificate and its key.',
+  },
+  'listeners.startup_delay': {
+    type: 'integer',
+    default: 0,
+    min: 0,
+    max: 86400,
+    unit: 's',
+    doc: 'How long a node waits at its start before it opens any port.',
   },
   proxy_protocol: {
     type: 'boolean',
@@ -68,11 +82,6 @@ const ownSettings = {
     default: '/ws',
     doc: 'Path of the WebSocket URL.',
   },
-  'web_mqtt.allow_origins': {
-    type: 'list',
-    default: [],
-    doc: 'Origins that may open a WebSocket, as `https://shop.example`; unset or `*`: any. Pages of other machines count as local for `loopback_users` only if they are listed by name.',
-  },
   'web_mqtt.ws_opts.max_frame_size': {
     type: 'bytes',
     default: 17825792,
@@ -96,7 +105,7 @@ const ownSettings = {
     type: 'integer',
     default: 4096,
     min: 1,
-    max: 65535,
+    max: 2147483647,
     doc: 'Connections the operating system may queue before they are accepted; further clients wait a second or more. RabbitMQ has 128. Linux allows at most `net.core.somaxconn`.',
   },
   'tcp_listen_options.nodelay': {
@@ -114,6 +123,7 @@ const ownSettings = {
     default: 10000,
     min: 1,
     max: 3600000,
+    infinityIsMax: true,
     doc: 'How long a new connection may take until connection.open.',
   },
   ssl_cert_login_from: {
@@ -149,7 +159,7 @@ const ownSettings = {
     default: 2047,
     min: 0,
     max: 65535,
-    aliases: ['max_channels_per_connection'],
+    aliases: ['max_channels', 'max_channels_per_connection'],
     doc: 'Channels per connection; 0 leaves only the limit of the protocol, 65535.',
   },
   max_connections: {
@@ -160,12 +170,26 @@ const ownSettings = {
     aliases: ['connection_max'],
     doc: 'Client connections to this node, or in a cluster to all nodes together.',
   },
+  channel_max_per_node: {
+    type: 'integer',
+    default: 'infinity',
+    min: 1,
+    max: 1000000000,
+    doc: 'Channels of all AMQP 0-9-1 connections to this node.',
+  },
   consumer_max_per_channel: {
     type: 'integer',
     default: 'infinity',
     min: 1,
     max: 1000000000,
     doc: 'Consumers per channel.',
+  },
+  channel_tx_message_max: {
+    type: 'integer',
+    default: 'infinity',
+    min: 1,
+    max: 1000000000,
+    doc: 'Publishes in one transaction of AMQP 0-9-1. RabbitMQ has a default of 10,000.',
   },
   max_message_size: {
     type: 'bytes',
@@ -228,7 +252,8 @@ const ownSettings = {
     default: 50000000,
     min: 0,
     max: 9007199254740991,
-    doc: 'Publishers are blocked while less than this is free where `data_dir` is; 0 never blocks them. Unless it is set, it is 1 GB and 250 MB for each shard, but at most a third of the volume. The 50 MB hold only if the size of the volume is unknown.',
+    derived: '1 GB and 250 MB for each shard, at most a third of the volume',
+    doc: 'Publishers are blocked while less than this is free where `data_dir` is; 0 never blocks them. If the size of the volume is unknown, the default is 50 MB.',
   },
   'disk_free_limit.relative': {
     type: 'ratio',
@@ -253,7 +278,18 @@ const ownSettings = {
     default: 1800000,
     min: 0,
     max: 315360000000,
-    doc: 'How long a consumer may hold a delivery without acknowledging it; then its channel is closed. 0 allows any time. The argument `x-consumer-timeout` of a queue or consumer wins.',
+    doc: 'How long a consumer of a quorum queue may hold a delivery without acknowledging it. 0 allows any time. The argument `x-consumer-timeout` of a queue or consumer wins.',
+  },
+  consumer_timeout_response: {
+    type: 'enum',
+    values: ['notify_consumer', 'close_channel'],
+    default: 'notify_consumer',
+    doc: 'Whether an AMQP 0-9-1 consumer of a quorum queue is cancelled when it [times out](../messaging/queues.md#slow-and-stuck-consumers), or its channel is closed.',
+  },
+  'quorum_queue.property_equivalence.relaxed_checks_on_redeclaration': {
+    type: 'boolean',
+    default: false,
+    doc: 'Lets a client declare an existing quorum queue as a classic one. Only TTLs, length limits, the target of dead letters and `x-single-active-consumer` are compared then.',
   },
   default_queue_type: {
     type: 'enum',
@@ -261,12 +297,32 @@ const ownSettings = {
     default: 'classic',
     doc: 'Type of queues that are declared without one, where their virtual host has no default of its own.',
   },
+  'queue_types.classic.enabled': {
+    type: 'boolean',
+    default: true,
+    doc: 'Whether new classic queues may be declared.',
+  },
+  'queue_types.quorum.enabled': {
+    type: 'boolean',
+    default: true,
+    doc: 'Whether new quorum queues may be declared.',
+  },
+  'queue_types.stream.enabled': {
+    type: 'boolean',
+    default: true,
+    doc: 'Whether new streams may be declared.',
+  },
+  'exchange_types.local_random.enabled': {
+    type: 'boolean',
+    default: true,
+    doc: 'Whether new exchanges of the type `x-local-random` may be declared.',
+  },
   queue_leader_locator: {
     type: 'enum',
     values: ['auto', 'client-local', 'balanced', 'min-masters', 'random'],
     aliases: ['queue_master_locator'],
     default: 'auto',
-    doc: 'Where a cluster with several leaders puts a new queue, unless an argument or a policy says so. client-local: on the node of the client that declares it. balanced, or its older names min-masters and random: spread over all nodes. auto: client-local for classic queues, and balanced for quorum queues.',
+    doc: 'Where [several leaders](../operate/cluster-leaders.md) put a new queue. `auto` is `client-local` for classic queues, and `balanced` for quorum queues. The last two values mean `balanced`.',
   },
   cluster_queue_limit: {
     type: 'integer',
@@ -287,7 +343,7 @@ const ownSettings = {
     default: 2000,
     min: 100,
     max: 1000000000,
-    doc: 'How much work the patterns of the policies of a virtual host may take for each of its queues and exchanges, on average. A policy or a declaration that would go beyond this is refused. An ordinary pattern takes at most a few hundred steps.',
+    doc: 'The [budget](limits.md#policies) for matching the policies of a virtual host, in steps for each of its queues and exchanges.',
   },
   default_user: {
     type: 'string',
@@ -392,6 +448,11 @@ const ownSettings = {
     default: [],
     doc: 'A label that `cluster_status` and `GET /api/overview` show. Give all nodes the same ones.',
   },
+  node_tags: {
+    type: 'map',
+    default: [],
+    doc: 'A label of this node that `rabbitmq-diagnostics status` and `GET /api/overview` show.',
+  },
   'product.name': {
     type: 'string',
     default: 'Warren',
@@ -404,34 +465,15 @@ const ownSettings = {
   },
   'product.version': {
     type: 'string',
-    default: '4.2.1',
+    default: '4.4.2',
     doc: 'Version announced to clients: the level of RabbitMQ that is matched, since client libraries turn features on by it.',
-  },
-  'log.console': {
-    type: 'boolean',
-    default: true,
-    doc: 'Write the log to standard output.',
-  },
-  'log.console.level': {
-    type: 'enum',
-    values: ['debug', 'info', 'warning', 'error', 'none'],
-    default: 'info',
-    aliases: ['log.level', 'log.default.level'],
-    doc: 'Lines that are less severe than this are not written.',
-  },
-  'log.console.formatter': {
-    type: 'enum',
-    values: ['plaintext', 'json'],
-    default: 'plaintext',
-    aliases: ['log.formatter'],
-    doc: 'Form of the log lines.',
   },
   shards: {
     type: 'integer',
     default: 0,
     min: 1,
     max: 64,
-    derived: 'cores - 1, at least 1',
+    derived: 'a third of the cores, [at most 8](../operate/tuning.md#threads)',
     doc: 'Threads that own queues.',
   },
   thread_timeout: {
@@ -445,7 +487,7 @@ const ownSettings = {
     type: 'enum',
     values: ['shared', 'own'],
     default: 'own',
-    derived: 'shared on up to 2 cores',
+    derived: '`shared` on up to 2 cores, else `own`',
     doc: 'Whether the first shard works on the thread that serves AMQP. On few cores that answers sooner and takes less processor time and memory. With a thread of its own, a fault in the code of a protocol costs connections, not the node.',
   },
   'gateways.busy_poll_us': {
@@ -453,22 +495,16 @@ const ownSettings = {
     default: 200,
     min: 0,
     max: 1000,
-    derived: '0 on one core',
-    doc: 'While clients send their next request within so many microseconds of an answer, a gateway polls for it instead of sleeping. It also polls for a disk that syncs within three times as long. That shortens their round trips and costs processor time. 0 turns it off.',
-  },
-  'gateways.connection_storm_spread': {
-    type: 'duration',
-    default: 4000,
-    min: 0,
-    max: 60000,
-    doc: 'When hundreds of clients connect at once while others are waiting for answers, the new ones are admitted evenly, at 600 a second or more, so that the others keep their latency. Nobody is held back for longer than this, and the Java client of RabbitMQ gives up after 5 s. 0 turns it off.',
+    derived: '`200`, or 0 on one core',
+    doc: 'A gateway polls instead of sleeping for clients that ask again within so many microseconds, and three times as long for the disk. That shortens round trips and costs processor time. 0: never.',
   },
   'gateways.amqp.workers': {
     type: 'integer',
     default: 1,
     min: 1,
     max: 64,
-    doc: 'Threads that serve AMQP connections.',
+    derived: 'half of the cores, [at most 16](../operate/tuning.md#threads)',
+    doc: 'Threads that serve AMQP connections. Only a single node on Linux can have several.',
   },
   'gateways.amqp.isolation': {
     type: 'enum',
@@ -481,7 +517,7 @@ const ownSettings = {
     default: 0,
     min: 0,
     max: 64,
-    derived: '0 on up to 4 cores, else 1',
+    derived: '0 on up to 4 cores or with little memory, else 1',
     doc: 'Threads that serve MQTT. With 0, it shares one thread with the other protocols that have 0.',
   },
   'gateways.mqtt.isolation': {
@@ -495,7 +531,7 @@ const ownSettings = {
     default: 0,
     min: 0,
     max: 64,
-    derived: '0 on up to 4 cores, else 1',
+    derived: '0 on up to 4 cores or with little memory, else 1',
     doc: 'Threads that serve STOMP. With 0, it shares one thread with the other protocols that have 0.',
   },
   'gateways.stomp.isolation': {
@@ -509,7 +545,7 @@ const ownSettings = {
     default: 0,
     min: 0,
     max: 64,
-    derived: '0 on up to 4 cores, else 1',
+    derived: '0 on up to 4 cores or with little memory, else 1',
     doc: 'Threads that serve the stream protocol. With 0, it shares one thread with the other protocols that have 0.',
   },
   'gateways.stream.isolation': {
@@ -534,7 +570,8 @@ const ownSettings = {
   data_dir: {
     type: 'string',
     default: '',
-    derived: '`~/.local/state/warren`, or [what the system expects](#the-data-directory)',
+    derived:
+      '`~/.local/state/warren`, or [what the system expects](../operate/configuration.md#the-data-directory)',
     doc: 'Folder for everything that is kept on disk.',
   },
 } as const
@@ -543,26 +580,36 @@ const ownSettings = {
 export const settings: typeof ownSettings &
   typeof securitySettings &
   typeof webTlsSettings &
+  typeof websocketSettings &
   typeof vhostSettings &
   typeof clusterSettings &
+  typeof eventSettings &
+  typeof logSettings &
   typeof loginSettings &
   typeof definitionsSettings &
   typeof stompSettings &
   typeof mqttSettings &
   typeof httpSettings &
+  typeof interceptorSettings &
   typeof linkSettings &
+  typeof linkTlsSettings &
   typeof streamSettings = {
   ...ownSettings,
   ...securitySettings,
   ...webTlsSettings,
+  ...websocketSettings,
   ...vhostSettings,
   ...clusterSettings,
+  ...eventSettings,
+  ...logSettings,
   ...loginSettings,
   ...definitionsSettings,
   ...stompSettings,
   ...mqttSettings,
   ...httpSettings,
+  ...interceptorSettings,
   ...linkSettings,
+  ...linkTlsSettings,
   ...streamSettings,
 }
 

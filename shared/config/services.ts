@@ -111,13 +111,26 @@ export function listenerHost(config: Config, key: ListenerKey, { host }: Listene
   }
 }
 
+/** How many sockets each listener of a setting may have. */
+export function listenerSocketsMax(config: Config, { key, web }: ListenerRow): number {
+  switch (key) {
+    case 'management.tcp':
+    case 'management.ssl':
+    case 'prometheus.tcp':
+    case 'prometheus.ssl':
+      return config[`${key}.max_connections`]
+    default:
+      return web === undefined ? Number.POSITIVE_INFINITY : config[`${web}.max_connections`]
+  }
+}
+
 /** Whether only this machine can reach a listener. */
 export function isLocalListener(
   config: Config,
   key: ListenerKey,
   address: ListenerAddress,
 ): boolean {
-  return /^(127\.[\d.]+|::1|localhost)$/.test(listenerHost(config, key, address))
+  return /^(127\.[\d.]+|::1|localhost|unix:.+)$/.test(listenerHost(config, key, address))
 }
 
 /** The settings that a TLS listener goes by: its own if it has a certificate, else `ssl_options`. */

@@ -1,6 +1,6 @@
 // The types of setting that the table in schema.ts is made of, and the types of their values.
 
-/** Where to listen. `host` is empty for every interface; port 0 takes any free one. */
+/** Where to listen. `host` is empty for every interface; port 0 takes any free one. A Unix socket has the host `unix:PATH` and port 0. */
 export interface ListenerAddress {
   readonly name: string
   readonly host: string
@@ -10,7 +10,7 @@ export interface ListenerAddress {
 interface Described {
   /**
    * What it does, in a sentence or two, for users: `npm run docs` puts it into
-   * core/config/SETTINGS.md.
+   * docs/reference/settings.md.
    */
   readonly doc: string
   /** Other names that this key has, or had, in RabbitMQ. */
@@ -84,16 +84,19 @@ export interface EnumSetting extends Described {
   readonly type: 'enum'
   readonly default: string
   readonly values: readonly string[]
+  readonly derived?: string
 }
 
 /** `key.NAME = [HOST:]PORT`, or `key = none`. */
 export interface ListenersSetting extends Described {
   readonly type: 'listeners'
   readonly default: readonly ListenerAddress[]
+  /** Whether Unix sockets can be given too. */
+  readonly takesPaths?: true
 }
 
 /**
- * `key.1 = word`, `key.2 = word`, in the order of the numbers. Any text will do unless `values`
+ * `key.1 = word`, `key.2 = word`, in the order of the numbers, which may also be names. Any text will do unless `values`
  * lists the words.
  */
 export interface ListSetting extends Described {

@@ -37,11 +37,6 @@ export const stompSettings = {
     default: '/ws',
     doc: 'Path of the WebSocket URL.',
   },
-  'web_stomp.allow_origins': {
-    type: 'list',
-    default: [],
-    doc: 'Origins that may open a WebSocket, as `https://shop.example`; unset or `*`: any. Pages of other machines count as local for `loopback_users` only if they are listed by name.',
-  },
   'web_stomp.ws_opts.max_frame_size': {
     type: 'bytes',
     default: 17825792,
@@ -108,6 +103,13 @@ export const stompSettings = {
     default: true,
     doc: 'Whether a NACK without the header `requeue` puts the message back.',
   },
+  'stomp.max_prefetch_count': {
+    type: 'integer',
+    default: 65535,
+    min: 1,
+    max: 65535,
+    doc: 'Largest `prefetch-count` of a SUBSCRIBE.',
+  },
   'stomp.trailing_lf': {
     type: 'boolean',
     default: true,
@@ -117,6 +119,13 @@ export const stompSettings = {
     type: 'boolean',
     default: false,
     doc: 'Leave the header `server` out of CONNECTED.',
+  },
+  'stomp.max_connections': {
+    type: 'integer',
+    default: 'infinity',
+    min: 0,
+    max: 1000000000,
+    doc: 'STOMP connections to this node, those over WebSocket included.',
   },
   'stomp.login_timeout': {
     type: 'duration',

@@ -18,6 +18,13 @@ export const streamSettings = {
     unit: 'bytes',
     doc: 'Largest frame of the stream protocol before the client has logged in and opened a virtual host.',
   },
+  'stream.max_connections': {
+    type: 'integer',
+    default: 'infinity',
+    min: 0,
+    max: 1000000000,
+    doc: 'Connections of the stream protocol to this node.',
+  },
   'stream.heartbeat': {
     type: 'integer',
     default: 60,
@@ -67,9 +74,10 @@ export const streamSettings = {
   'stream.max_super_stream_partitions': {
     type: 'integer',
     default: 1000,
-    min: 1,
+    min: 0,
     max: 100000,
-    doc: 'Largest number of partitions of a super stream.',
+    infinityIsMax: true,
+    doc: 'Largest number of partitions of a super stream. `infinity` stands for 100,000.',
   },
   'stream.max_uncompressed_sub_entry_batch_size': {
     type: 'integer',

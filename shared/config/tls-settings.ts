@@ -38,7 +38,7 @@ export const webTlsSettings: WebTlsSettings = Object.fromEntries(
   webTlsGroups.flatMap((group) => [
     [`${group}.ip`, ip],
     ...webTlsOptions.map((option) => {
-      const doc = `As \`ssl_options.${option}\`, for [these listeners alone](../../gateways/host/TLS.md#another-certificate-for-http).`
+      const doc = `As \`ssl_options.${option}\`, for [these listeners alone](../operate/tls.md#another-certificate-for-http).`
       return [`${group}.${option}`, { ...securitySettings[`ssl_options.${option}`], doc }]
     }),
   ]),

@@ -43,7 +43,9 @@ export const definitionKinds: readonly DefinitionKind[] = Object.keys(
   noDefinitions,
 ) as DefinitionKind[]
 
-export interface DeclaredUser extends UserPasswords {
+export interface DeclaredUser extends Omit<UserPasswords, 'hashingAlgorithm'> {
+  /** Undefined: that of `password_hashing_module`. */
+  readonly hashingAlgorithm: string | undefined
   /** Only of one that exists: its incarnation. */
   readonly id?: string
   readonly name: string

@@ -2,7 +2,13 @@
 // HTTP API. The steps are tried first (trial.ts). But a full disk or an operator can still end an import after
 // any step, and clients and links see each one, so their order matters.
 
-import type { CommandAnswer, CommandName, CommandOf, OperatorCommand } from '../bus/commands.ts'
+import type {
+  CommandAnswer,
+  CommandName,
+  CommandOf,
+  DeclarationCommand,
+  OperatorCommand,
+} from '../bus/commands.ts'
 import type { Refusal } from '../errors.ts'
 import { channelRefusal } from '../errors.ts'
 import type { Declaration } from './declared-topology.ts'
@@ -74,7 +80,7 @@ export function* importSteps(definitions: Definitions): Generator<ImportStep> {
 
 /** Many declarations as a few commands. */
 export function* declarationSteps(
-  op: 'declareMissing' | 'deleteDeclared',
+  op: DeclarationCommand['op'],
   declarations: readonly Declaration[],
 ): Generator<ImportStep> {
   for (let i = 0; i < declarations.length; i += declarationsPerStep) {

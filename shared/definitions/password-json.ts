@@ -1,12 +1,13 @@
 // How the HTTP API and definitions files write a stored password and its expiry.
 
 import type { StoredPassword } from '../topology/passwords.ts'
+import type { DeclaredUser } from './definitions.ts'
 
 export function passwordJson({
   expiresAt,
   hashingAlgorithm,
   passwordHash,
-}: StoredPassword): Record<string, string> {
+}: StoredPassword | DeclaredUser): Record<string, string | undefined> {
   return {
     password_hash: passwordHash,
     hashing_algorithm: hashingAlgorithm,

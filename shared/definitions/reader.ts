@@ -11,7 +11,8 @@ import type { FieldTable } from '../message/value.ts'
 import type { QueueTypeName } from '../queue-settings.ts'
 import { bindingKeyBytesMax } from '../topology/name-lengths.ts'
 import type { NamedPassword } from '../topology/passwords.ts'
-import { sha256Algorithm } from '../topology/passwords.ts'
+import { isLikeSha256, sha256Algorithm } from '../topology/passwords.ts'
+import type { SystemExchange } from '../topology/system-exchanges.ts'
 import type { DeclaredBinding, DeclaredExchange, DeclaredQueue } from './declared-topology.ts'
 import type {
   DeclaredGlobalParameter,
@@ -42,15 +43,20 @@ export interface ReadDefinitions extends Findings {
 
 /**
  * Reads a file that was parsed as JSON or YAML. With `vhost`, everything is for that vhost, whatever the
- * file says, and what belongs to no vhost is left out. Throws a DefinitionsError if nothing can be read.
+ * file says, and what belongs to no vhost is left out. So are the bindings of RabbitMQ's own exchanges, unless
+ * they are among `system`. Throws a DefinitionsError if nothing can be read.
  */
-export function readDefinitions(file: unknown, vhost?: string): ReadDefinitions {
+export function readDefinitions(
+  file: unknown,
+  vhost?: string,
+  system: readonly SystemExchange[] = [],
+): ReadDefinitions {
   if (!isJsonObject(file))
     throw new DefinitionsError(
       "a definitions file has to be an object with lists, such as 'queues'",
     )
   checkValues(file, 0)
-  return new DefinitionsReader(file, vhost).read()
+  return new DefinitionsReader(file, vhost, system).read()
 }
 
 /** Values go on to other threads, none of which may run out of stack. In YAML, one can contain itself. */
@@ -88,11 +94,13 @@ const listsOfNode = ['users', 'vhosts', 'permissions', 'topic_permissions', 'glo
 class DefinitionsReader {
   private readonly file: JsonObject
   private readonly vhost: string | undefined
+  private readonly system: readonly SystemExchange[]
   private readonly faults: string[]
   private readonly warnings: string[]
   private readonly isOfLavinmq: boolean
 
-  constructor(file: JsonObject, vhost: string | undefined) {
+  constructor(file: JsonObject, vhost: string | undefined, system: readonly SystemExchange[]) {
+    this.system = system
     this.file = file
     this.vhost = vhost
     const { faults, warnings } = checkKeys(file)
@@ -178,7 +186,7 @@ class DefinitionsReader {
       name: this.nameOf(item),
       password: password === undefined ? undefined : item.text('password'),
       passwordHash: item.text('password_hash', ''),
-      hashingAlgorithm: item.text('hashing_algorithm', this.hashingAlgorithm()),
+      hashingAlgorithm: item.text('hashing_algorithm', '') || this.hashingAlgorithm(item),
       expiresAt: expiryOf(item),
       additionalPasswords: additionalPasswordsOf(item),
       tags,
@@ -186,14 +194,15 @@ class DefinitionsReader {
     }
   }
 
-  /** Versions before 3.6 knew only MD5, and did not say so. */
-  private hashingAlgorithm(): string {
+  /** Versions before 3.6 knew only MD5, and did not say so. Else `password_hashing_module` decides, unless only SHA-256 fits. */
+  private hashingAlgorithm(user: JsonItem): string | undefined {
     const written = this.file['rabbitmq_version'] ?? this.file['rabbit_version']
     const [major = 4, minor = 0] = asText(written ?? '4.0')
       .split('.')
       .map(Number)
     const isOld = major < 3 || (major === 3 && minor < 6)
-    return isOld ? 'rabbit_password_hashing_md5' : sha256Algorithm
+    if (isOld) return 'rabbit_password_hashing_md5'
+    return isLikeSha256(user.text('password_hash', '')) ? sha256Algorithm : undefined
   }
 
   /** Their limits are among the parameters; only some versions repeat them in the vhost. */
@@ -341,7 +350,10 @@ class DefinitionsReader {
       item.fail(`destination_type should be queue or exchange, but is ${JSON.stringify(kind)}`)
     const destinationKind = kind === 'exchange' ? kind : 'queue'
     const destination = item.name('destination')
-    if (!canExist('exchange', source) || !canExist(destinationKind, destination))
+    const isSystem = this.system.some(
+      ({ name, vhost }) => name === source && vhost === this.vhostOf(item),
+    )
+    if (!(isSystem || canExist('exchange', source)) || !canExist(destinationKind, destination))
       return this.leaveOut(item, 'an end of it exists only on the broker that it comes from')
     return [
       {

@@ -1,4 +1,4 @@
-// Finds out, before anything changes, what the registry would refuse of an import (core/registry/trials.ts).
+// Finds out, before anything changes, what the registry would refuse of an import (core/shard/registry/trials.ts).
 
 import { pack } from '../bus/control.ts'
 import { plainTextOf } from '../errors.ts'

@@ -1,6 +1,6 @@
 // The values that filters compare: simple values from messages and from filter expressions.
 
-import type { AmqpValue } from '../../../../shared/amqp10/value.ts'
+import type { AmqpValue } from '../amqp10/value.ts'
 
 /**
  * Integers are bigint, floating-point numbers are number. Text and bytes are strings with one

@@ -3,19 +3,30 @@
 
 import type { FilterValue } from './filter-value.ts'
 import { equal } from './filter-value.ts'
+import type { LikePattern } from './like-pattern.ts'
 import { isLike } from './like-pattern.ts'
 import type { FilteredMessage, MessageFilter } from './message-filter.ts'
-import { readSql } from './sql-lexer.ts'
-import type { SqlNode } from './sql-parser.ts'
-import { parseSql } from './sql-parser.ts'
 
-/** Reads an expression. Throws a FilterFault if it is not valid. */
-export function parseSqlFilter(expression: string): MessageFilter {
-  const node = parseSql(readSql(expression))
+export type SqlNode =
+  | { readonly kind: 'literal'; readonly value: FilterValue }
+  | { readonly kind: 'priority' | 'utc' }
+  | { readonly kind: 'property'; readonly place: number }
+  | { readonly kind: 'application'; readonly name: string }
+  | { readonly kind: 'not' | 'isNull' | 'plus' | 'minus'; readonly of: SqlNode }
+  | {
+      readonly kind: 'and' | 'or' | 'compare' | 'arithmetic'
+      readonly operator: string
+      readonly left: SqlNode
+      readonly right: SqlNode
+    }
+  | { readonly kind: 'in'; readonly of: SqlNode; readonly list: readonly SqlNode[] }
+  | { readonly kind: 'like'; readonly of: SqlNode; readonly pattern: LikePattern }
+
+export function sqlFilter(node: SqlNode): MessageFilter {
   return { matches: (message) => evaluate(node, message) === true }
 }
 
-// The recursion is never deeper than the number of tokens, which is limited.
+// Parsers limit how deep an expression is, and so this recursion.
 function evaluate(node: SqlNode, message: FilteredMessage): FilterValue {
   switch (node.kind) {
     case 'literal':

@@ -1,5 +1,5 @@
 // The definition of an HTTP source: the value of a runtime parameter of the component `http-source`.
-// gateways/links/WEBHOOKS.md explains the keys.
+// docs/messaging/webhooks.md explains the keys.
 
 import { DefinitionError, Keys } from './keys.ts'
 import { readSecrets } from './signature.ts'

@@ -1,5 +1,5 @@
 // The definition of an MQTT bridge: the value of a runtime parameter of the component `mqtt-bridge`.
-// gateways/links/MQTT-BRIDGES.md explains the keys, which follow mosquitto's.
+// docs/messaging/mqtt-bridges.md explains the keys, which follow mosquitto's.
 
 import { isFilter, isTopic } from '../message/mqtt-topic.ts'
 import { DefinitionError, Keys, readReconnectDelay } from './keys.ts'

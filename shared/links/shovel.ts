@@ -1,5 +1,5 @@
 // The definition of a shovel: the value of a runtime parameter of the component `shovel`. The keys are
-// RabbitMQ's, and gateways/links/README.md explains them.
+// RabbitMQ's, and docs/messaging/shovels.md explains them.
 
 import { expirationFault } from '../message/expiration.ts'
 import { tableToJson } from '../message/json-table.ts'

@@ -1,17 +1,20 @@
 // What the HTTP API asks the gateway that runs the links (by the request `askGateways`), and its answer.
 
 import type { JsonObject } from '../message/json-table.ts'
+import type { MigrationProgress, MigrationStep } from './migration.ts'
 
 /** The name of that gateway. A node starts it when its first link is defined. */
 export const linksGateway = 'links'
 
-export type LinkKind = 'shovel' | 'federation' | 'mqtt-bridge'
+export type LinkKind = 'shovel' | 'federation' | 'mqtt-bridge' | 'migration'
 
 /** Asks for the status of all links of a kind, as a list of LinkStatus. It is null while the gateway starts. */
 export interface LinkQuestion {
   readonly links: LinkKind | 'all'
   /** The id of a link that is to be restarted. */
   readonly restart?: string | undefined
+  /** For the migration. */
+  readonly step?: MigrationStep | undefined
 }
 
 export interface LinkStatus {
@@ -41,4 +44,9 @@ export interface LinkStatus {
   readonly unconfirmed: number
   /** What only this kind of link has, by the names of the HTTP API. */
   readonly fields: JsonObject
+}
+
+/** What does not work of a migration: the link as a whole, or some of its parts. */
+export function migrationProblems({ fields, reason }: LinkStatus): readonly string[] {
+  return reason === undefined ? ((fields as Partial<MigrationProgress>).problems ?? []) : [reason]
 }

@@ -1,5 +1,5 @@
 // The definitions of federation: the values of the runtime parameters `federation-upstream` and
-// `federation-upstream-set`. The keys are RabbitMQ's, and gateways/links/FEDERATION.md explains them.
+// `federation-upstream-set`. The keys are RabbitMQ's, and docs/messaging/federation.md explains them.
 
 import type { JsonObject } from '../message/json-table.ts'
 import { isJsonObject } from '../message/json-table.ts'

@@ -1,4 +1,4 @@
-// The destination of a shovel that is a URL. gateways/links/WEBHOOKS.md explains the keys.
+// The destination of a shovel that is a URL. docs/messaging/webhooks.md explains the keys.
 
 import { Buffer } from 'node:buffer'
 import { textOf } from '../message/value.ts'

@@ -276,7 +276,7 @@ function skipSize(
   return end > limit ? malformed(errorCode) : end
 }
 
-function sameBytes(view: DataView, at: number, key: Uint8Array): boolean {
+export function sameBytes(view: DataView, at: number, key: Uint8Array): boolean {
   for (let i = 0; i < key.length; i++) {
     if (view.getUint8(at + i) !== key[i]) return false
   }

@@ -1,6 +1,6 @@
 // The routing keys that a message has in addition to its own: those in the headers CC and BCC.
 
-import { hasPacketIdKey } from '../../shared/message/native-part.ts'
+import { hasPacketIdKey } from './native-part.ts'
 
 /**
  * Reads the keys from the extra region of an entry (see shared/bus/wire.ts), `size` bytes at

@@ -9,7 +9,7 @@ import type { FieldEntry, FieldTable, FieldValue } from './value.ts'
 export type JsonObject = Readonly<Record<string, unknown>>
 
 /** RabbitMQ refuses null. But an export has it for the void values of clients, so an import has to take it. */
-type Nulls = 'refused' | 'void'
+export type Nulls = 'refused' | 'void'
 
 /** JSON for which there is no field table. The message says why. */
 export class JsonTableError extends Error {

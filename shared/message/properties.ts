@@ -6,7 +6,7 @@
 //
 // Flags are given from bit 15 downwards in that order; bits 1 and 0 (continuation) must be 0.
 
-import { EntryFlag, priorityShift } from '../bus/wire.ts'
+import { EntryFlag, priorityFlagsOf } from '../bus/wire.ts'
 import { DecodeError } from '../bytes/decode-error.ts'
 import { Reader, readU16 } from '../bytes/reader.ts'
 import { viewOf } from '../bytes/view.ts'
@@ -16,6 +16,7 @@ import {
   findField,
   readTable,
   readValue,
+  sameBytes,
   skipValue,
   writeTable,
   writeValue,
@@ -42,6 +43,15 @@ export const PropertyFlag = {
 
 /** Duplicates are found by the value of this header. */
 export const deduplicationHeader: Uint8Array = new TextEncoder().encode('x-deduplication-header')
+
+/** A quorum queue delivers a message no earlier than this header says. */
+export const deliveryTimeHeader = 'x-opt-delivery-time'
+export const deliveryTimeKey: Uint8Array = new TextEncoder().encode(deliveryTimeHeader)
+
+/** By this header a consumer can claim such a message before its time. The limit is RabbitMQ's. */
+export const deferralTokenHeader = 'x-opt-deferral-token'
+export const deferralTokenKey: Uint8Array = new TextEncoder().encode(deferralTokenHeader)
+export const deferralTokenBytesMax = 256
 
 /** Properties as an object, for cold paths. */
 export interface BasicProperties {
@@ -73,6 +83,7 @@ export class PropertyScan {
   /** Position of the value (type byte) of the headers CC and BCC. */
   ccAt = -1
   bccAt = -1
+  hasDeliveryTime = false
   /** 0 if absent. */
   deliveryMode = 0
   /** Delivery mode 2. */
@@ -156,7 +167,8 @@ export class PropertyScan {
         if (keySize === 2 && this.ccAt < 0) this.ccAt = valueAt
         else if (keySize === 3 && view.getUint8(to + 1) === 0x42 && this.bccAt < 0)
           this.bccAt = valueAt
-      }
+      } else if (keySize === deliveryTimeHeader.length && sameBytes(view, to + 1, deliveryTimeKey))
+        this.hasDeliveryTime = true
       to = next
     }
     return tableEnd
@@ -198,6 +210,7 @@ export class PropertyScan {
     this.headersSize = 0
     this.ccAt = -1
     this.bccAt = -1
+    this.hasDeliveryTime = false
     this.deliveryMode = 0
     this.persistent = false
     this.priority = -1
@@ -220,7 +233,8 @@ export function propertyFlags(scan: PropertyScan): number {
     (scan.persistent ? EntryFlag.persistent : 0) |
     (scan.headersAt >= 0 ? EntryFlag.headers : 0) |
     (scan.expirationAt >= 0 ? EntryFlag.expiration : 0) |
-    (scan.priority > 0 ? scan.priority << priorityShift : 0)
+    (scan.hasDeliveryTime ? EntryFlag.deliveryTime : 0) |
+    priorityFlagsOf(scan.priority)
   )
 }
 
@@ -257,7 +271,11 @@ export function encodeProperties(properties: BasicProperties): Uint8Array {
 export function decodeHeaders(bytes: Uint8Array, at: number, size: number): FieldTable {
   const scan = new PropertyScan()
   scan.scan(bytes, at, size)
-  if (scan.headersAt < 0) return []
+  return scan.headersAt < 0 ? [] : scannedHeaders(scan, bytes)
+}
+
+/** Decodes the header table that `scan` has found in `bytes`. */
+export function scannedHeaders(scan: PropertyScan, bytes: Uint8Array): FieldTable {
   const end = scan.headersAt + scan.headersSize
   return readTable(new Reader(bytes, scan.headersAt, end, ReplyCode.FRAME_ERROR))
 }
@@ -295,14 +313,27 @@ export function withHeaders(
   set: FieldTable,
   dropped: readonly string[] = [],
 ): Uint8Array {
-  const scan = new PropertyScan()
+  const writer = new Writer(size + 256)
+  writeWithHeaders(writer, bytes, at, size, set, dropped)
+  return writer.finish()
+}
+
+/** Appends what `withHeaders` would return. */
+export function writeWithHeaders(
+  writer: Writer,
+  bytes: Uint8Array,
+  at: number,
+  size: number,
+  set: FieldTable,
+  dropped: readonly string[] = [],
+): void {
+  const scan = rewriteScan
   scan.scan(bytes, at, size)
-  if (scan.headersAt < 0 && set.length === 0) return bytes.slice(at, at + size)
+  if (scan.headersAt < 0 && set.length === 0) return writer.range(bytes, at, at + size)
   const gone = new Set(dropped)
   for (const [key] of set) gone.add(key)
-  const writer = new Writer(size + 256)
-  writer.raw(bytes.subarray(at, scan.headersSlotAt))
-  writeU16(writer.bytes, 0, readU16(bytes, at) | PropertyFlag.headers)
+  writer.u16(readU16(bytes, at) | PropertyFlag.headers)
+  writer.range(bytes, at + 2, scan.headersSlotAt)
   const sizeAt = writer.reserve(4)
   if (scan.headersAt >= 0) copyEntries(writer, bytes, scan, gone)
   for (const [key, value] of set) {
@@ -310,27 +341,27 @@ export function withHeaders(
     writeValue(writer, value)
   }
   writeU32(writer.bytes, sizeAt, writer.at - sizeAt - 4)
-  writer.raw(bytes.subarray(scan.headersSlotAt + scan.headersSize, at + size))
-  return writer.finish()
+  writer.range(bytes, scan.headersSlotAt + scan.headersSize, at + size)
 }
 
-/** The same properties with this reply-to. */
-export function withReplyTo(
+/** Appends the same properties with this reply-to. */
+export function writeWithReplyTo(
+  writer: Writer,
   bytes: Uint8Array,
   at: number,
   size: number,
   replyTo: string,
-): Uint8Array {
-  const scan = new PropertyScan()
+): void {
+  const scan = rewriteScan
   scan.scan(bytes, at, size)
   const restAt = scan.replyToAt < 0 ? scan.replyToSlotAt : scan.replyToAt + scan.replyToSize
-  const writer = new Writer(size + 256)
-  writer.raw(bytes.subarray(at, scan.replyToSlotAt))
-  writeU16(writer.bytes, 0, readU16(bytes, at) | PropertyFlag.replyTo)
+  writer.u16(readU16(bytes, at) | PropertyFlag.replyTo)
+  writer.range(bytes, at + 2, scan.replyToSlotAt)
   writer.shortstr(replyTo)
-  writer.raw(bytes.subarray(restAt, at + size))
-  return writer.finish()
+  writer.range(bytes, restAt, at + size)
 }
+
+const rewriteScan = new PropertyScan()
 
 /** The same properties with those of `set` put in or replaced, and without those of the flags `dropped`. */
 export function withProperties(bytes: Uint8Array, set: BasicProperties, dropped = 0): Uint8Array {
@@ -366,10 +397,10 @@ function copyEntries(
     const key = reader.lossyShortstr()
     reader.at = skipValue(view, reader.at, end, ReplyCode.FRAME_ERROR, 1)
     if (!gone.has(key)) continue
-    writer.raw(bytes.subarray(keptFrom, from))
+    writer.range(bytes, keptFrom, from)
     keptFrom = reader.at
   }
-  writer.raw(bytes.subarray(keptFrom, end))
+  writer.range(bytes, keptFrom, end)
 }
 
 function readProperty(reader: Reader, kind: PropertyKind): string | number | bigint | FieldTable {

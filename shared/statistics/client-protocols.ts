@@ -1,5 +1,5 @@
-// What clients speak, with the names that RabbitMQ's metrics have for it. As there, STOMP and the HTTP API
-// count as AMQP 0-9-1.
+// What clients speak, with the names that RabbitMQ's metrics have for it. As there, the HTTP API counts as
+// AMQP 0-9-1.
 
 /** The row of a protocol has its index here, plus 1, as its id. */
 export const clientProtocols = [
@@ -9,6 +9,9 @@ export const clientProtocols = [
   'mqtt311',
   'mqtt50',
   'stream',
+  'STOMP 1.0',
+  'STOMP 1.1',
+  'STOMP 1.2',
 ] as const
 
 export type ClientProtocol = (typeof clientProtocols)[number]

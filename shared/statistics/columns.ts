@@ -14,27 +14,29 @@ export const QueueColumn = {
   oldestArrival: 6,
   /** The timestamp that the publisher of the next message has given it, in seconds since 1970; 0: none. */
   headTimestamp: 7,
-  published: 8,
-  delivered: 9,
+  /** Messages that wait for their delivery time, or for a delayed retry. They count in `readyBytes`, but not as `ready`. */
+  delayed: 8,
+  published: 9,
+  delivered: 10,
   /** Deliveries that need no acknowledgement. */
-  deliveredNoAck: 10,
-  got: 11,
-  gotNoAck: 12,
-  gotEmpty: 13,
-  redelivered: 14,
-  acknowledged: 15,
-  rejected: 16,
-  expired: 17,
+  deliveredNoAck: 11,
+  got: 12,
+  gotNoAck: 13,
+  gotEmpty: 14,
+  redelivered: 15,
+  acknowledged: 16,
+  rejected: 17,
+  expired: 18,
   /** Dropped, or refused, since the queue was full. */
-  overflowed: 18,
-  deadLettered: 19,
+  overflowed: 19,
+  deadLettered: 20,
   /** Dropped from a full queue, or refused by one that dead-letters what it refuses. */
-  diedOfLength: 20,
-  diedOfDeliveries: 21,
+  diedOfLength: 21,
+  diedOfDeliveries: 22,
   /** Dead letters that reached no queue or were refused by one, and are gone. */
-  deadLettersDropped: 22,
+  deadLettersDropped: 23,
   /** Returns of a message that has come back `endlessRounds` times before. */
-  endlessReturns: 23,
+  endlessReturns: 24,
 } as const
 
 /** A message that consumers have handed back so often is taken to go round without end. */
@@ -61,18 +63,24 @@ export const ExchangeColumn = {
 export const ProtocolColumn = {
   /** Channels that have published something. */
   publishers: 1,
-  published: 2,
+  /** Only of the stream protocol, whose consumers no queue counts. */
+  subscriptions: 2,
+  published: 3,
   /** Messages whose publishers wait for a confirm. */
-  toConfirm: 3,
-  confirmed: 4,
+  toConfirm: 4,
+  confirmed: 5,
   /** Copies that went to queues. */
-  routed: 5,
-  returned: 6,
-  dropped: 7,
+  routed: 6,
+  returned: 7,
+  dropped: 8,
   /** Size of all bodies together. */
-  bytes: 8,
+  bytes: 9,
   /** How many bodies have a size up to each of `bodySizes`, but not up to the one before, and how many are larger. */
-  sizes: 9,
+  sizes: 10,
+  /** Only of the stream protocol: messages sent to subscriptions. */
+  delivered: 19,
+  /** Only of the stream protocol: how often each response code, from 0 to 27, has told of an error. */
+  errors: 20,
 } as const
 
 export const bodySizes: readonly number[] = [1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 5e7, 1e8]
@@ -98,12 +106,11 @@ export const NodeColumn = {
   loginsThrottled: 13,
 } as const
 
-/** Whole cache lines. */
 export const queueLayout: CounterLayout = {
-  width: 24,
+  width: Math.max(...Object.values(QueueColumn)) + 1,
   counters: QueueColumn.published,
   times: [QueueColumn.oldestArrival],
 }
-export const protocolLayout: CounterLayout = { width: 24, counters: ProtocolColumn.published }
+export const protocolLayout: CounterLayout = { width: 48, counters: ProtocolColumn.published }
 export const nodeLayout: CounterLayout = { width: 16, counters: NodeColumn.connectionsOpened }
 export const exchangeLayout: CounterLayout = { width: 8, counters: ExchangeColumn.published }

@@ -30,6 +30,12 @@ export class BloomWriter {
     setBit(this.bytes, 1 + (mixHash(first ^ secondHash) % bits))
   }
 
+  /** Makes the filter match every reader. */
+  addAll(): void {
+    this.bytes.fill(0xff)
+    this.used = true
+  }
+
   clear(): void {
     this.bytes.fill(0)
     this.used = false

@@ -14,6 +14,8 @@
 //   data = entries, each  0 bit, size u31, message                                   a message
 //                      or 1 bit, codec u3, u4, records u16, plain bytes u32, size u32, bytes   a batch
 //   trailer = tracking records: type u8, name size u8, name, value u64
+//
+// The `records` of a chunk of tracking are offsets that no message has. Only a copied stream has such gaps.
 
 import type { Buffer } from 'node:buffer'
 import { viewOf } from '../bytes/view.ts'
@@ -64,6 +66,8 @@ export class ChunkHeader {
   dataSize = 0
   trailerSize = 0
   bloomSize = 0
+  /** A migration has written it, with the time that it had on the old broker. Its epoch is 0 then, and otherwise 1. */
+  isCopied = false
 
   /** Reads the header at `bytes[at]`. False if no chunk of a known kind begins there. */
   read(bytes: Buffer, at: number): boolean {
@@ -73,6 +77,7 @@ export class ChunkHeader {
     this.entries = view.getUint16(at + 2)
     this.records = view.getUint32(at + 4)
     this.timestamp = readU64(view, at + 8)
+    this.isCopied = view.getUint32(at + 20) === 0
     this.firstOffset = readU64(view, at + 24)
     this.crc = view.getUint32(at + 32)
     this.dataSize = view.getUint32(at + 36)
@@ -82,10 +87,7 @@ export class ChunkHeader {
     return this.type <= ChunkType.trackingSnapshot && this.dataSize > 0
   }
 
-  /**
-   * Writes the header to `bytes[at..]`. The epoch is always 1, since a stream has one writer for
-   * ever.
-   */
+  /** Writes the header to `bytes[at..]`. */
   write(bytes: Buffer, at: number): void {
     const view = viewOf(bytes)
     view.setUint8(at, chunkMagic)
@@ -93,7 +95,7 @@ export class ChunkHeader {
     view.setUint16(at + 2, this.entries)
     view.setUint32(at + 4, this.records)
     writeU64(view, at + 8, this.timestamp)
-    writeU64(view, at + 16, 1)
+    writeU64(view, at + 16, this.isCopied ? 0 : 1)
     writeU64(view, at + 24, this.firstOffset)
     view.setUint32(at + 32, this.crc)
     view.setUint32(at + 36, this.dataSize)
@@ -125,6 +127,11 @@ export function readU64(view: DataView, at: number): number {
 export function writeU64(view: DataView, at: number, value: number): void {
   view.setUint32(at, Math.floor(value / 0x100000000))
   view.setUint32(at + 4, value >>> 0)
+}
+
+/** The end of a stream to which nothing was ever written. Its first message will have the offset `next`. */
+export function emptyEnd(next = 0): StreamEnd {
+  return { base: -1, position: 0, next, lastChunk: -1 }
 }
 
 /** Where a record begins in its index. */

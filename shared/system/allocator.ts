@@ -1,6 +1,6 @@
 // Makes the C library and the system take back the memory that the process has freed.
 
-import type { DiscardPages } from './bus/idle-slabs.ts'
+import type { DiscardPages } from '../bus/idle-slabs.ts'
 import { loadLibc } from './libc.ts'
 
 const mebibyte = 1024 * 1024

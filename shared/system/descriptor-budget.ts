@@ -2,9 +2,9 @@
 // The system always hands out the lowest free number. So the number of a new socket tells how many are in use, and
 // the threads need no common counter.
 
-import type { Log } from './log.ts'
+import type { Log } from '../log.ts'
+import { TokenBucket } from '../token-bucket.ts'
 import type { ReadFile } from './resident-bytes.ts'
-import { TokenBucket } from './token-bucket.ts'
 
 export interface DescriptorBudget {
   /** `ulimit -n`. It is infinite where the system does not tell, since only Linux does. */
@@ -70,11 +70,6 @@ export function descriptorBudget(read: ReadFile): DescriptorBudget {
     // There is no such file, or no descriptor is left for it.
   }
   return budget
-}
-
-/** The file descriptor of a socket. It is negative if the socket is closed, and on Windows. */
-export function descriptorOf(socket: object): number {
-  return (socket as { _handle?: { fd?: number } | null })._handle?.fd ?? -1
 }
 
 /** These functions of `node:fs`. */

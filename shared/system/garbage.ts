@@ -1,5 +1,7 @@
 // Garbage collections that V8 would not do by itself.
 
+import type { CollectMail } from '../bus/mail.ts'
+
 /** A thread rests so many times as long as its last collection took, since its clients have had to wait for that. */
 const restFactor = 20
 /** A collection seems to take very long if the process is suspended meanwhile. */
@@ -26,6 +28,20 @@ export function collectAllObjects(): void {
  * alarm would go on after its cause has been deleted.
  */
 export const collectForMemoryAlarm: () => void = withRests(collectAllObjects)
+
+/** Does what the main thread has asked all threads for. */
+export function collectAsAsked({ quietAfter }: CollectMail): void {
+  if (quietAfter === undefined) return collectForMemoryAlarm()
+  // Node.js holds a copy of all cached code until it has written the cache, which it would do only at the exit.
+  process.getBuiltinModule('node:module').flushCompileCache()
+  // A large heap would hold up the thread for too long, and V8 shrinks it by itself, in steps.
+  const { getHeapSpaceStatistics } = process.getBuiltinModule('node:v8')
+  const old = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'old_space')
+  if ((old?.space_used_size ?? 0) >= largeHeapBytes) return
+  // The thorough way takes two to four collections, which free more only after the start.
+  if (quietAfter === 'start') collectAllObjects()
+  else collector()({ type: 'major' })
+}
 
 /** The returned function does nothing while it rests from its last `work`. */
 export function withRests(work: () => void): () => void {

@@ -10,13 +10,10 @@ export interface Libc {
   discardPages(bytes: Buffer): void
   /** `TCP_QUICKACK` acknowledges what a socket has received, and further data until the socket answers again. */
   sendTcpAck(descriptor: number): void
-  /** Opens and closes a descriptor whose number is at least `lowest`. False if the process may have no such number. */
-  touchDescriptor(lowest: number): boolean
 }
 
 const ipprotoTcp = 6
 const tcpQuickAck = 12
-const fDupfdCloexec = 1030
 const madvDontNeed = 4
 const mTrimThreshold = -1
 const mMmapThreshold = -3
@@ -28,10 +25,8 @@ export function loadLibc(): Libc {
   // `null` stands for the libraries that Node.js has loaded already, so no file is opened.
   const { lib, functions } = ffi.dlopen(null, {
     setsockopt: { arguments: ['i32', 'i32', 'i32', 'pointer', 'u32'], return: 'i32' },
-    fcntl: { arguments: ['i32', 'i32', 'i32'], return: 'i32' },
     madvise: { arguments: ['pointer', 'u64', 'i32'], return: 'i32' },
     getpagesize: { arguments: [], return: 'i32' },
-    close: { arguments: ['i32'], return: 'i32' },
   })
   const on = Int32Array.of(1)
   return {
@@ -50,10 +45,6 @@ export function loadLibc(): Libc {
     },
     sendTcpAck: (descriptor) =>
       functions.setsockopt(descriptor, ipprotoTcp, tcpQuickAck, on, on.byteLength),
-    touchDescriptor: (lowest) => {
-      const copy = functions.fcntl(0, fDupfdCloexec, lowest)
-      return copy >= 0 && functions.close(copy) === 0
-    },
   }
 }
 

@@ -1,7 +1,7 @@
 // The size of this process, with the other processes of a cluster node. Linux tells it by a file, which cannot be
 // opened during a flood of connections.
 
-import { childBytes } from './bus/child-bytes.ts'
+import { childBytes } from '../bus/child-bytes.ts'
 
 /** `readFileSync` of `node:fs`, which this folder does not import. */
 export type ReadFile = (path: string, encoding: 'latin1') => string

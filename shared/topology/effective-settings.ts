@@ -5,11 +5,13 @@
 import type { FieldTable } from '../message/value.ts'
 import { fieldOf, integerOf, textOf } from '../message/value.ts'
 import type {
+  Alteration,
   DeduplicationSettings,
   DelayedRetrySettings,
   QueueSettings,
   QueueTypeName,
 } from '../queue-settings.ts'
+import { initialOffsetMax } from '../queue-settings.ts'
 import type { PolicyDefinition } from './policy-keys.ts'
 import { lowerLimit } from './policy-keys.ts'
 
@@ -24,6 +26,7 @@ export function queueSettings(
   args: FieldTable,
   type: QueueTypeName = 'classic',
   definition: PolicyDefinition = {},
+  alteration: Alteration | undefined = undefined,
 ): QueueSettings {
   const number = (key: string, precedence: Precedence): number | undefined =>
     numberSetting(args, definition, key, precedence)
@@ -39,10 +42,16 @@ export function queueSettings(
   // The API and permissions call the default exchange so, and no other exchange can have that name.
   const deadLetterExchange = named === 'amq.default' ? '' : named
   const deliveryLimit = number('delivery-limit', 'limit')
+  const retry = delayedRetry(
+    text('delayed-retry-type', 'policy'),
+    number('delayed-retry-min', 'least'),
+    number('delayed-retry-max', 'least'),
+  )
   return {
     type,
     messageTtlMs: number('message-ttl', 'least'),
-    declaredTtlMs: argumentNumber(args, 'x-message-ttl'),
+    // Messages keep the time that they have got under earlier arguments.
+    declaredTtlMs: alteration === undefined ? argumentNumber(args, 'x-message-ttl') : undefined,
     expiresMs: number('expires', 'least'),
     lengthMax: number('max-length', 'least'),
     bytesMax: number('max-length-bytes', type === 'stream' ? 'policy' : 'least'),
@@ -51,21 +60,19 @@ export function queueSettings(
     deadLetterRoutingKey: text('dead-letter-routing-key', 'argument'),
     deadLetterStrategy: atLeastOnce ? 'at-least-once' : 'at-most-once',
     deliveryLimit,
-    nacksCount: nacksCount(definition, deliveryLimit, deadLetterExchange),
+    nacksCount: nacksCount(definition, deliveryLimit, deadLetterExchange, retry),
     consumerTimeoutMs: number('consumer-timeout', 'least'),
-    delayedRetry: delayedRetry(
-      text('delayed-retry-type', 'policy'),
-      number('delayed-retry-min', 'policy'),
-      number('delayed-retry-max', 'policy'),
-    ),
+    delayedRetry: retry,
     priorityMax: number('max-priority', 'argument'),
     singleActiveConsumer: fieldOf(args, 'x-single-active-consumer')?.value === true,
     maxAge: text('max-age', 'policy'),
     segmentBytesMax: number('stream-max-segment-size-bytes', 'policy'),
     filterBytes: number('stream-filter-size-bytes', 'policy'),
+    initialOffset: initialOffset(args),
     messageGroups: textOf(fieldOf(args, 'x-message-groups')),
     publishRateMax: number('max-publish-rate', 'least'),
     deduplication: deduplicationSettings(args, definition),
+    alteration,
   }
 }
 
@@ -91,15 +98,26 @@ export function deduplicationSettings(
   }
 }
 
-/** RabbitMQ counts nacks up to 4.2, and not from 4.3 on. Unless a policy chooses, they count where that loses nothing. */
+/**
+ * RabbitMQ counts nacks up to 4.2, and not from 4.3 on. Unless a policy chooses, they count where that loses
+ * nothing. A queue that delays them was made for 4.3, and expects them to be free.
+ */
 function nacksCount(
   definition: PolicyDefinition,
   limit: number | undefined,
   deadLetterExchange: string | undefined,
+  retry: DelayedRetrySettings | undefined,
 ): QueueSettings['nacksCount'] {
   const chosen = definition['delivery-limit-counts']
   if (chosen !== undefined) return chosen === 'all' ? 'always' : 'never'
+  if (retry !== undefined && retry.type !== 'failed') return 'never'
   return limit === undefined || deadLetterExchange === undefined ? 'never' : 'ifDeadLettered'
+}
+
+/** Release 0.1.0 has stored this argument without checking it. */
+function initialOffset(args: FieldTable): number {
+  const offset = Number(integerOf(fieldOf(args, 'x-stream-initial-offset')))
+  return offset > 0 && offset <= initialOffsetMax ? offset : 0
 }
 
 function delayedRetry(
@@ -109,7 +127,7 @@ function delayedRetry(
 ): DelayedRetrySettings | undefined {
   if (type !== 'all' && type !== 'failed' && type !== 'returned') return undefined
   if (minMs === undefined || minMs === 0) return undefined
-  return { type, minMs, maxMs: Math.max(minMs, maxMs ?? Number.POSITIVE_INFINITY) }
+  return { type, minMs, maxMs: maxMs || minMs }
 }
 
 function numberSetting(

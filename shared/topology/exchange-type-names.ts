@@ -1,4 +1,4 @@
-/** The names of the exchange types for users. What each does is in core/routing/exchange-types.ts. */
+/** The names of the exchange types for users. What each does is in core/model/routing/exchange-types.ts. */
 export const exchangeTypeNames: readonly string[] = [
   'direct',
   'fanout',
@@ -8,6 +8,8 @@ export const exchangeTypeNames: readonly string[] = [
   'x-modulus-hash',
   'x-random',
   'x-local-random',
+  'x-jms-topic',
+  'x-recent-history',
   'x-delayed-message',
   'x-message-deduplication',
 ]

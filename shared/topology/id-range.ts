@@ -1,5 +1,5 @@
 // Vhosts, exchanges and queues get rising ids from a range. The bus and the files have 31 bits for an id, so the
-// registry goes on with another range when one is used up (core/registry/id-renewal.ts).
+// registry goes on with another range when one is used up (core/shard/registry/id-renewal.ts).
 
 export const idMax = 0x7fffffff
 

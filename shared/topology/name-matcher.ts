@@ -2,10 +2,13 @@
 // the broker slow, so they are compiled by re2js, and matched in a time that is linear in expression and name.
 // Expressions such as `.*`, `^prefix-.*` and lists of names, which most people use, are compared without it.
 
-import { RE2JS } from 're2js'
+import type * as Re2 from 're2js'
+import { lateLibrary } from '../system/late-library.ts'
 import { patternCost } from './pattern-cost.ts'
 import type { NameMatcher } from './regex-matcher.ts'
 import { RegexMatcher } from './regex-matcher.ts'
+
+const re2js = lateLibrary<typeof Re2>('re2js')
 
 // Compiling a pattern of this length takes about 20 ms.
 const lengthMax = 10_000
@@ -119,6 +122,7 @@ function compileLookAheads(pattern: string): Compiled {
 }
 
 function compileRegex(pattern: string): Compiled {
+  const { RE2JS } = re2js()
   try {
     return new RegexMatcher(RE2JS.compile(pattern))
   } catch (cause) {
@@ -128,7 +132,7 @@ function compileRegex(pattern: string): Compiled {
 
 /** Escapes a text, so that it matches only itself as part of a pattern. */
 export function quotePattern(literal: string): string {
-  return RE2JS.quote(literal)
+  return re2js().RE2JS.quote(literal)
 }
 
 /** Returns where the group that begins at `open` ends, or -1 if it does not. */

@@ -1,8 +1,8 @@
 // Hashes passwords in the format of RabbitMQ, so that users can be moved from one broker to the other. A
-// hash is the base64 of 4 bytes of salt, followed by the digest of salt and password.
+// hash is the base64 of a salt, followed by what the algorithm makes of salt and password.
 
 import { Buffer } from 'node:buffer'
-import { createHash, timingSafeEqual } from 'node:crypto'
+import { createHash, pbkdf2Sync, timingSafeEqual } from 'node:crypto'
 import type { Config } from '../config/schema.ts'
 import { compilePasswordPattern } from './password-pattern.ts'
 
@@ -26,17 +26,36 @@ export interface UserPasswords extends StoredPassword {
 export type PasswordRules = Pick<Config, `credential_validator.${'min_length' | 'regexp'}`>
 
 export const sha256Algorithm = 'rabbit_password_hashing_sha256'
-/** This one is too slow for a shard, so gateways compute it in a pool of threads. */
+/** These two are too slow for a shard, so gateways compute them in a pool of threads. */
+export const pbkdf2Algorithm = 'rabbit_password_hashing_pbkdf2_sha256'
 export const scryptAlgorithm = 'warren_password_hashing_scrypt'
 export const scryptHashBytes = 51
 
-const SALT_BYTES = 4
+interface Algorithm {
+  readonly saltBytes: number
+  derive(salt: Uint8Array, password: string): Buffer
+}
+
+function digestBy(name: string): Algorithm {
+  return {
+    saltBytes: 4,
+    derive: (salt, password) => createHash(name).update(salt).update(password, 'utf8').digest(),
+  }
+}
+
+const sha256 = digestBy('sha256')
+/** A hash does not say how many iterations it had, so RabbitMQ never changes their number. */
+const pbkdf2: Algorithm = {
+  saltBytes: 16,
+  derive: (salt, password) => pbkdf2Sync(password, salt, 600_000, 32, 'sha256'),
+}
 
 // The algorithms by their names in RabbitMQ. MD5 is there for users from old definitions.
-const algorithms: ReadonlyMap<string, string> = new Map([
-  ['rabbit_password_hashing_sha256', 'sha256'],
-  ['rabbit_password_hashing_sha512', 'sha512'],
-  ['rabbit_password_hashing_md5', 'md5'],
+const algorithms: ReadonlyMap<string, Algorithm> = new Map([
+  [sha256Algorithm, sha256],
+  ['rabbit_password_hashing_sha512', digestBy('sha512')],
+  ['rabbit_password_hashing_md5', digestBy('md5')],
+  [pbkdf2Algorithm, pbkdf2],
 ])
 
 export function isHashingAlgorithm(name: string): boolean {
@@ -53,8 +72,14 @@ export function isBase64(text: string): boolean {
   }
 }
 
-export function isSlowHash({ hashingAlgorithm }: StoredPassword): boolean {
-  return hashingAlgorithm === scryptAlgorithm
+export function isLikeSha256(hash: string): boolean {
+  return Buffer.byteLength(hash, 'base64') === sha256.saltBytes + 32
+}
+
+export function isSlowHash({
+  hashingAlgorithm,
+}: Pick<StoredPassword, 'hashingAlgorithm'>): boolean {
+  return hashingAlgorithm === scryptAlgorithm || hashingAlgorithm === pbkdf2Algorithm
 }
 
 export function hasExpired({ expiresAt }: StoredPassword, wall: number): boolean {
@@ -95,20 +120,17 @@ export function hashPassword(
   algorithm: string,
   randomBytes: (size: number) => Uint8Array,
 ): string {
-  const salt = randomBytes(SALT_BYTES)
-  return Buffer.concat([salt, digest(salt, password, algorithm)]).toString('base64')
+  const { derive, saltBytes } = algorithms.get(algorithm) ?? sha256
+  const salt = randomBytes(saltBytes)
+  return Buffer.concat([salt, derive(salt, password)]).toString('base64')
 }
 
 /** Whether a password belongs to a stored hash. An empty password or hash is never accepted. */
 export function verifyPassword(password: string, hash: string, algorithm: string): boolean {
-  if (password === '' || hash === '' || !algorithms.has(algorithm)) return false
+  const known = algorithms.get(algorithm)
+  if (password === '' || hash === '' || known === undefined) return false
   const stored = Buffer.from(hash, 'base64')
-  const expected = stored.subarray(SALT_BYTES)
-  const actual = digest(stored.subarray(0, SALT_BYTES), password, algorithm)
+  const expected = stored.subarray(known.saltBytes)
+  const actual = known.derive(stored.subarray(0, known.saltBytes), password)
   return expected.length === actual.length && timingSafeEqual(expected, actual)
-}
-
-function digest(salt: Uint8Array, password: string, algorithm: string): Buffer {
-  const hash = createHash(algorithms.get(algorithm) ?? 'sha256')
-  return hash.update(salt).update(password, 'utf8').digest()
 }

@@ -3,6 +3,7 @@
 
 import type { Refusal } from '../errors.ts'
 import { channelRefusal, connectionRefusal, resourceText } from '../errors.ts'
+import { outboxName } from '../links/migration.ts'
 import { compileAccessPattern, noName, quotePattern } from './name-matcher.ts'
 import type {
   PermissionPatterns,
@@ -53,7 +54,8 @@ export function checkAccess(
   const isAllowed =
     rights?.allows(vhost, permissionFor(kind, name, access)) ??
     (permission !== undefined && matcherOf(permission, access).test(checked))
-  if (isAllowed) return undefined
+  // The outbox has what all users have published, whatever they may read.
+  if (isAllowed && !(kind === 'queue' && name === outboxName)) return undefined
   const resource = resourceText(kind, checked, vhost)
   return channelRefusal(
     'access',

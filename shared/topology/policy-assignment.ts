@@ -1,7 +1,8 @@
 // Finds the policies that apply to a queue or exchange, and sets what follows from them.
 
+import { outboxName, outboxSettings } from '../links/migration.ts'
 import { fieldOf, textOf } from '../message/value.ts'
-import type { DeduplicationSettings } from '../queue-settings.ts'
+import type { Alteration, DeduplicationSettings } from '../queue-settings.ts'
 import { deduplicationSettings, queueSettings } from './effective-settings.ts'
 import type { PolicyDefinition } from './policy-keys.ts'
 import { mergeDefinitions } from './policy-keys.ts'
@@ -22,15 +23,31 @@ export function countForPolicies(
   vhost.operatorPolicies.countName(name, change)
 }
 
-/** Finds the policies that apply to a queue now. Returns true if its settings may have changed. */
-export function assignQueuePolicies(queue: QueueRecord): boolean {
+/**
+ * Finds the policies that apply to a queue now. Returns true if its settings may have changed. `alteration` is
+ * given if its arguments are new.
+ */
+export function assignQueuePolicies(
+  queue: QueueRecord,
+  alteration: Alteration | undefined = queue.settings.alteration,
+): boolean {
+  if (queue.name === outboxName) {
+    queue.settings = outboxSettings
+    return false
+  }
   const { policies, operatorPolicies } = queue.vhost
   const policy = policies.forQueue(queue.name, queue.type)
   const operatorPolicy = operatorPolicies.forQueue(queue.name, queue.type)
-  if (policy === queue.policy && operatorPolicy === queue.operatorPolicy) return false
+  const areSame = policy === queue.policy && operatorPolicy === queue.operatorPolicy
+  if (areSame && alteration === queue.settings.alteration) return false
   queue.policy = policy
   queue.operatorPolicy = operatorPolicy
-  queue.settings = queueSettings(queue.arguments, queue.type, effectiveDefinition(queue))
+  queue.settings = queueSettings(
+    queue.arguments,
+    queue.type,
+    effectiveDefinition(queue),
+    alteration,
+  )
   return true
 }
 

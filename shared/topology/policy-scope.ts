@@ -1,9 +1,17 @@
 // Checks the fields of a policy that say what it applies to.
 
+import type { ApplyTo } from '../bus/commands.ts'
 import { anyOf, wrongValue } from '../message/wrong-value.ts'
 import { compileSearchPattern } from './name-matcher.ts'
 
-const applyToNames = ['all', 'queues', 'classic_queues', 'quorum_queues', 'streams', 'exchanges']
+export const applyToNames: readonly ApplyTo[] = [
+  'all',
+  'queues',
+  'classic_queues',
+  'quorum_queues',
+  'streams',
+  'exchanges',
+]
 
 /** A sentence for each of them that is wrong. */
 export function scopeProblems(pattern: unknown, applyTo: unknown, priority: unknown): string[] {

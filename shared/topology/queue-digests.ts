@@ -39,8 +39,9 @@ export class QueueDigests {
     return ids
   }
 
-  /** An id stands for its declaration, since it is used again only after all shards have seen it deleted. */
+  /** An id and a revision stand for a declaration, since an id is used again only after all shards have seen it deleted. */
   #digestOf(queue: QueueRecord): string {
-    return `${queue.id} ${(this.#ofBindings.get(queue) ?? 0n).toString(32)}`
+    const revision = queue.settings.alteration?.revision ?? 0
+    return `${queue.id} ${revision} ${(this.#ofBindings.get(queue) ?? 0n).toString(32)}`
   }
 }

@@ -40,7 +40,7 @@ export interface QueueRecord {
   readonly id: number
   readonly vhost: VhostRecord
   readonly name: string
-  readonly type: QueueTypeName
+  type: QueueTypeName
   /** False for every exclusive queue. */
   readonly durable: boolean
   readonly autoDelete: boolean
@@ -51,7 +51,9 @@ export interface QueueRecord {
    * stored like a durable one, so that it outlives the leader.
    */
   readonly declarer: string | undefined
-  readonly arguments: FieldTable
+  /** The user who has declared it first; undefined for a queue of definitions, or one stored by 0.1.0. */
+  readonly creator: string | undefined
+  arguments: FieldTable
   policy: Policy | undefined
   operatorPolicy: Policy | undefined
   /** The settings that follow from arguments and policies. */
@@ -159,6 +161,8 @@ export interface BindingTable {
   readonly cacheable: boolean
   /** Whether the further routing keys of a message, from the headers CC and BCC, are matched too. */
   readonly matchesEveryKey: boolean
+  /** How many of its last messages the exchange keeps for later bindings; undefined: none. */
+  readonly historyLength?: number
   add(binding: BindingRecord): void
   remove(binding: BindingRecord): void
   /** Appends the targets of a message to `out`. The same target can be appended more than once. */
@@ -177,7 +181,7 @@ export interface UserRecord extends UserPasswords {
   readonly name: string
   /**
    * A random text that tells the user from earlier ones of the same name. It is empty if the user was stored by
-   * a version that had none.
+   * release 7094209.
    */
   readonly incarnation: string
   readonly tags: readonly string[]
@@ -213,6 +217,5 @@ export interface TopicPermissionRecord {
 
 /** False if the user that has logged in with `incarnation` was deleted since, even if another one has its name now. */
 export function isSameUser(user: UserRecord | undefined, incarnation: string | undefined): boolean {
-  // During the upgrade of a cluster, an older leader may have stored the same user without an incarnation.
-  return incarnation === undefined || incarnation === user?.incarnation || user?.incarnation === ''
+  return incarnation === undefined || incarnation === user?.incarnation
 }

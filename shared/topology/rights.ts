@@ -2,7 +2,7 @@
 // directory or web service.
 
 import { mapKey } from '../text-map.ts'
-import { quotePattern } from './name-matcher.ts'
+import { compilePattern, quotePattern } from './name-matcher.ts'
 
 export type Access = 'configure' | 'write' | 'read'
 export type ResourceKind = 'exchange' | 'queue'
@@ -20,12 +20,15 @@ export interface Permission {
 /** A pattern as the literal parts between its wildcards: `a*` is `['a', '']`. `[]` matches nothing. */
 export type Wildcard = readonly string[]
 
-/** A scope of a token, such as `read:vhost/name/key`. In name and key, `{vhost}` is a variable. */
+/** A text is a regular expression with its anchors. One that cannot be compiled matches nothing. */
+export type ScopePattern = Wildcard | string
+
+/** A scope of a token, such as `read:vhost/name/key`. In name and key, and in any regular expression, `{vhost}` is a variable. */
 export interface Scope {
   readonly access: Access
-  readonly vhost: Wildcard
-  readonly name: Wildcard
-  readonly key: Wildcard
+  readonly vhost: ScopePattern
+  readonly name: ScopePattern
+  readonly key: ScopePattern
 }
 
 /** Rights as plain data, in which form gateways send them to the shards. */
@@ -56,8 +59,9 @@ export function rightsOf(grant: Grant): Rights {
 export function namePatternOf(grant: Grant, vhost: string, access: Access): string {
   if (grant.kind === 'backend') return '.*'
   return grant.scopes
-    .filter((scope) => scope.access === access && matchesWildcard(scope.vhost, vhost))
-    .map(({ name }) => `^${inVhost(name, vhost).map(quotePattern).join('.*')}$`)
+    .filter((scope) => scope.access === access && isFor(scope, vhost))
+    .map(({ name }) => inVhost(name, vhost))
+    .map((name) => (typeof name === 'string' ? name : `^${name.map(quotePattern).join('.*')}$`))
     .join('|')
 }
 
@@ -66,7 +70,7 @@ export function grantsEverything(grant: Grant, vhost: string): boolean {
   if (grant.kind === 'backend') return false
   const unlimited = grant.scopes.filter(
     (scope) =>
-      matchesWildcard(scope.vhost, vhost) &&
+      isFor(scope, vhost) &&
       matchesAll(scope.name) &&
       (scope.access === 'configure' || matchesAll(scope.key)),
   )
@@ -127,27 +131,39 @@ function rightsOfBackend(grant: BackendGrant): Rights {
 function rightsOfScopes(scopes: readonly Scope[]): Rights {
   const covering = (vhost: string, access: Access, name: string): Scope[] =>
     scopes.filter(
-      (scope) =>
-        scope.access === access &&
-        matchesWildcard(scope.vhost, vhost) &&
-        matchesWildcard(inVhost(scope.name, vhost), name),
+      (scope) => scope.access === access && isFor(scope, vhost) && matches(scope.name, vhost, name),
     )
   return {
-    entersVhost: (vhost) => scopes.some((scope) => matchesWildcard(scope.vhost, vhost)),
+    entersVhost: (vhost) => scopes.some((scope) => isFor(scope, vhost)),
     allows: (vhost, { access, key, name }) =>
       covering(vhost, access, name).some(
-        (scope) => key === undefined || matchesWildcard(inVhost(scope.key, vhost), key),
+        (scope) => key === undefined || matches(scope.key, vhost, key),
       ),
     allowsEveryTopic: (vhost, exchange, access) =>
       covering(vhost, access, exchange).some(({ key }) => matchesAll(key)),
   }
 }
 
-export function matchesAll(pattern: Wildcard): boolean {
+export function matchesAll(pattern: ScopePattern): boolean {
+  if (typeof pattern === 'string') return /^\^\.\*\$+$/.test(pattern)
   return pattern.length > 1 && pattern.join('') === ''
 }
 
-function inVhost(pattern: Wildcard, vhost: string): Wildcard {
+function isFor({ vhost: pattern }: Scope, vhost: string): boolean {
+  return typeof pattern === 'string'
+    ? matches(pattern, vhost, vhost)
+    : matchesWildcard(pattern, vhost)
+}
+
+function matches(written: ScopePattern, vhost: string, text: string): boolean {
+  const pattern = inVhost(written, vhost)
+  if (typeof pattern !== 'string') return matchesWildcard(pattern, text)
+  const matcher = compilePattern(pattern)
+  return 'test' in matcher && matcher.test(text)
+}
+
+function inVhost(pattern: ScopePattern, vhost: string): ScopePattern {
+  if (typeof pattern === 'string') return pattern.replaceAll('{vhost}', () => quotePattern(vhost))
   return pattern.map((part) => part.replaceAll('{vhost}', () => vhost))
 }
 

@@ -14,16 +14,16 @@ import { bindingChange, changesThatMake } from './topology-copy.ts'
 /** All that is declared in one topology, apart from what another one is known to have. */
 export interface TopologyDescription {
   readonly changes: readonly TopologyChange[]
-  readonly bindings?: readonly BindingBatch[]
+  readonly bindings: readonly BindingBatch[]
   /** The ids of the queues that are left out, since both have them with the same bindings. */
-  readonly sameQueues?: readonly number[]
+  readonly sameQueues: readonly number[]
   /** The buckets of users and vhosts that are left out, since they are the same in both. */
-  readonly sameBuckets?: readonly number[]
+  readonly sameBuckets: readonly number[]
 }
 
-/** What a topology has, in short. Older versions send less, and the oldest ones read only `changes` in the answer. */
+/** What a topology has, in short. */
 export interface TopologySummary {
-  readonly queueDigests?: readonly string[] | undefined
+  readonly queueDigests: readonly string[]
   readonly bucketDigests?: Uint8Array | undefined
 }
 
@@ -39,7 +39,6 @@ export function describeTopology(
   topology: Topology,
   { queueDigests, bucketDigests }: TopologySummary,
 ): TopologyDescription {
-  if (queueDigests === undefined) return { changes: [...changesThatMake(topology)] }
   const { digests, queuesById } = topology
   const sameQueues = digests?.queues.matching(queuesById, queueDigests) ?? []
   const sameBuckets = (bucketDigests && digests?.buckets.matching(bucketDigests)) ?? []
@@ -67,8 +66,7 @@ export function catchUp(
   for (const [key, change] of wantedByKey) {
     const old = left.get(key)
     if (old === undefined) apply(change)
-    else if (hasChanged(old, change))
-      apply(change.change === 'vhostAdded' ? { ...change, change: 'vhostChanged' } : change)
+    else if (hasChanged(old, change)) apply(updateTo(change))
   }
   catchUpBindings(topology, wanted, sameQueues, apply)
 }
@@ -76,7 +74,7 @@ export function catchUp(
 /** They are by far the most, and the shard serves nobody meanwhile, so they are looked up where they are. */
 function catchUpBindings(
   { vhostsById }: Topology,
-  { changes, bindings = [] }: TopologyDescription,
+  { changes, bindings }: TopologyDescription,
   sameQueues: ReadonlySet<number>,
   apply: (change: TopologyChange) => void,
 ): void {
@@ -113,12 +111,31 @@ function subjectOf(change: TopologyChange): unknown {
 }
 
 function hasChanged(old: TopologyChange, wanted: TopologyChange): boolean {
+  if (old.change === 'queueDeclared' && wanted.change === 'queueDeclared')
+    return (old.alteration ?? unaltered).revision !== (wanted.alteration ?? unaltered).revision
   return !isFixed(old) && !Buffer.from(pack(old)).equals(pack(wanted))
+}
+
+/** What a standby that is ahead of the registry goes back to. */
+const unaltered = {
+  revision: 0,
+  earlier: [],
+  hasQuorumLevels: false,
+  fillsScheduledLevel: false,
+  isUnsorted: false,
+}
+
+/** The change that makes something which exists as a declaration says. */
+export function updateTo(change: TopologyChange): TopologyChange {
+  if (change.change === 'vhostAdded') return { ...change, change: 'vhostChanged' }
+  if (change.change !== 'queueDeclared') return change
+  const { vhost, name, type, alteration = unaltered } = change
+  return { change: 'queueAltered', vhost, name, type, arguments: change.arguments, alteration }
 }
 
 /** Whether what a change declares can only be removed, and never altered. */
 export function isFixed({ change }: TopologyChange): boolean {
-  return change === 'exchangeDeclared' || change === 'queueDeclared' || change === 'bound'
+  return change === 'exchangeDeclared' || change === 'bound'
 }
 
 /** The change that undoes a declaration. Limits have none, since they go with their vhost or user. */

@@ -3,7 +3,7 @@
 
 import type { Limits } from '../bus/commands.ts'
 import type { FieldTable } from '../message/value.ts'
-import type { QueueTypeName } from '../queue-settings.ts'
+import type { Alteration, QueueTypeName } from '../queue-settings.ts'
 import type { NamedPassword } from './passwords.ts'
 import type { Policy } from './policies.ts'
 
@@ -16,7 +16,7 @@ export type TopologyChange =
       readonly description: string
       readonly tags: readonly string[]
       readonly defaultQueueType: QueueTypeName | undefined
-      /** Missing in what earlier versions have stored: it is not. */
+      /** Release 7094209 has stored none, which means false. */
       readonly isProtected?: boolean
     }
   | {
@@ -25,7 +25,7 @@ export type TopologyChange =
       readonly description: string
       readonly tags: readonly string[]
       readonly defaultQueueType: QueueTypeName | undefined
-      /** Missing in what earlier versions have stored: it is not. */
+      /** Release 7094209 has stored none, which means false. */
       readonly isProtected?: boolean
     }
   /** Begins or ends that messages of the vhost are copied to `amq.rabbitmq.trace`. */
@@ -57,9 +57,12 @@ export type TopologyChange =
       readonly autoDelete: boolean
       readonly owner: string | undefined
       readonly declarer?: string | undefined
+      readonly creator?: string | undefined
       readonly arguments: FieldTable
       readonly shard: number
+      readonly alteration?: Alteration
     }
+  | QueueAltered
   | {
       readonly change: 'queuePaused'
       readonly vhost: number
@@ -107,6 +110,16 @@ export type TopologyChange =
   | PolicyChange
   | ParameterChange
   | LimitsChange
+
+/** The queue keeps its id, its messages, its bindings and its consumers. */
+export interface QueueAltered {
+  readonly change: 'queueAltered'
+  readonly vhost: number
+  readonly name: string
+  readonly type: QueueTypeName
+  readonly arguments: FieldTable
+  readonly alteration: Alteration
+}
 
 /** Changes a policy of a vhost, or an operator policy if `operator` is true. It applies at once. */
 export type PolicyChange =

@@ -96,10 +96,20 @@ function exchangeDeclared(exchange: ExchangeRecord): TopologyChange {
   return { change: 'exchangeDeclared', vhost: exchange.vhost.id, ...facts, ...declarerOf(exchange) }
 }
 
-function queueDeclared(queue: QueueRecord): TopologyChange {
-  const { id, name, type, durable, autoDelete, owner, shard } = queue
+export function queueDeclared(
+  queue: QueueRecord,
+): Extract<TopologyChange, { readonly change: 'queueDeclared' }> {
+  const { alteration } = queue.settings
+  const { id, name, type, durable, autoDelete, owner, shard, creator } = queue
   const facts = { id, name, type, durable, autoDelete, owner, shard, arguments: queue.arguments }
-  return { change: 'queueDeclared', vhost: queue.vhost.id, ...facts, ...declarerOf(queue) }
+  return {
+    change: 'queueDeclared',
+    vhost: queue.vhost.id,
+    ...facts,
+    ...declarerOf(queue),
+    ...(creator !== undefined && { creator }),
+    ...(alteration !== undefined && alteration.revision > 0 && { alteration }),
+  }
 }
 
 function declarerOf({ declarer }: ExchangeRecord | QueueRecord): { readonly declarer?: string } {

@@ -52,6 +52,7 @@ export class TopologyMirror {
       case 'queueDeclared':
         return vhostsById.get(change.vhost)?.queues.has(change.name) === false
       case 'queueDeleted':
+      case 'queueAltered':
       case 'queuePaused':
         return vhostsById.get(change.vhost)?.queues.has(change.name) === true
       case 'bound':

@@ -3,6 +3,7 @@
 
 import { assert } from '../assert.ts'
 import { ByteMap } from '../bytes/byte-map.ts'
+import { isUnderWay, migrationOf, outboxName } from '../links/migration.ts'
 import { canonicalTable } from '../message/field-equality.ts'
 import type { FieldTable } from '../message/value.ts'
 import { EMPTY_TABLE } from '../message/value.ts'
@@ -43,13 +44,15 @@ export type TopologyEffect =
   | { readonly effect: 'queueDeleted'; readonly queue: QueueRecord }
   /** The queue was paused or resumed, or its vhost is traced from now on, or no longer. */
   | { readonly effect: 'queueControlled'; readonly queue: QueueRecord }
-  /** The next three effects come only from exchanges that delay messages or drop duplicates. */
+  /** The next three effects come only from exchanges that delay messages, drop duplicates or keep a history. */
   | { readonly effect: 'exchangeDeclared'; readonly exchange: ExchangeRecord }
   | { readonly effect: 'exchangeDeleted'; readonly exchange: ExchangeRecord }
   /** The exchange has begun or stopped to do so, or does it with other settings. */
   | { readonly effect: 'exchangeConfigured'; readonly exchange: ExchangeRecord }
   /** A policy has changed the settings of the queue. */
   | { readonly effect: 'queueConfigured'; readonly queue: QueueRecord }
+  /** The queue has other arguments, or remembers other things of its earlier ones. */
+  | { readonly effect: 'queueAltered'; readonly queue: QueueRecord }
   | { readonly effect: 'vhostDeleted'; readonly vhost: VhostRecord }
   /** The user may read or write less in the vhost, perhaps. `before` has the permissions that it had there. */
   | { readonly effect: 'accessChanged'; readonly before: UserRecord; readonly vhost: string }
@@ -98,8 +101,8 @@ export class Topology {
   /** The highest id of the current range that a vhost, exchange or queue has had. */
   lastId = 0
   /**
-   * Whether a vhost ever had the queue of an MQTT bridge, or a parameter that defines a link. All do but HTTP
-   * sources, which the API serves.
+   * Whether there ever was a migration, the queue of an MQTT bridge, or a parameter of a vhost that defines a link.
+   * All do but HTTP sources, which the API serves.
    */
   hadLinks = false
   /** Only the shards of a cluster with several leaders have them. */
@@ -188,6 +191,8 @@ export class Topology {
         return this.#declareQueue(change)
       case 'queueDeleted':
         return this.#deleteQueue(this.#vhost(change.vhost), change.name)
+      case 'queueAltered':
+        return this.#alterQueue(change)
       case 'queuePaused':
         return this.#pauseQueue(change)
       case 'bound':
@@ -232,8 +237,10 @@ export class Topology {
   #applyParameter(change: ParameterChange): readonly TopologyEffect[] {
     const { vhost, component, name } = change
     const value = change.change === 'parameterSet' ? change.value : undefined
-    if (vhost === undefined) setOrDelete(this.globalParameters, name, value)
-    else {
+    if (vhost === undefined) {
+      setOrDelete(this.globalParameters, name, value)
+      this.hadLinks ||= isUnderWay(migrationOf(this.globalParameters))
+    } else {
       const { parameters } = this.#vhost(vhost)
       const ofComponent = parameters.get(component) ?? new Map<string, unknown>()
       setOrDelete(ofComponent, name, value)
@@ -377,6 +384,8 @@ export class Topology {
       autoDelete: change.autoDelete,
       owner: change.owner,
       declarer: change.declarer,
+      // The queues of a user share one string.
+      creator: change.creator && (this.users.get(change.creator)?.name ?? change.creator),
       arguments: table,
       policy: undefined,
       operatorPolicy: undefined,
@@ -387,10 +396,11 @@ export class Topology {
       deleted: false,
       routeMark: 0,
     }
-    assignQueuePolicies(queue)
+    assignQueuePolicies(queue, change.alteration)
     countForPolicies(queue, 1)
     vhost.queues.set(queue.name, queue)
-    if (this.#tables.routes) vhost.queuesByBytes.set(queue.name, queue)
+    // What is addressed to the outbox of a migration would come back into it for ever.
+    if (this.#tables.routes && queue.name !== outboxName) vhost.queuesByBytes.set(queue.name, queue)
     this.queuesById.set(queue.id, queue)
     if (queue.owner !== undefined) {
       const owned = this.queuesByOwner.get(queue.owner)
@@ -414,6 +424,15 @@ export class Topology {
     this.queuesById.delete(queue.id)
     if (queue.owner !== undefined) this.#disown(queue, queue.owner)
     return [{ effect: 'queueDeleted', queue }]
+  }
+
+  #alterQueue(change: Change<'queueAltered'>): readonly TopologyEffect[] {
+    const queue = this.#vhost(change.vhost).queues.get(change.name)
+    assert(queue !== undefined, 'an altered queue is there')
+    queue.type = change.type
+    queue.arguments = change.arguments
+    assignQueuePolicies(queue, change.alteration)
+    return [{ effect: 'queueAltered', queue }]
   }
 
   #pauseQueue(change: Change<'queuePaused'>): readonly TopologyEffect[] {
@@ -527,7 +546,7 @@ type AccessChange = Exclude<
   | LimitsChange
   | Change<'vhostAdded' | 'vhostChanged' | 'vhostTraced' | 'vhostDeleted'>
   | Change<'exchangeDeclared' | 'exchangeDeleted'>
-  | Change<'queueDeclared' | 'queueDeleted' | 'queuePaused'>
+  | Change<'queueDeclared' | 'queueDeleted' | 'queueAltered' | 'queuePaused'>
 >
 
 interface ExchangeFlags {
@@ -584,7 +603,8 @@ function addExchange(
 }
 
 function effectsOfDeclaring(exchange: ExchangeRecord): readonly TopologyEffect[] {
-  const special = exchange.delayed || exchange.deduplication !== undefined
+  const { deduplication, delayed, table } = exchange
+  const special = delayed || deduplication !== undefined || table.historyLength !== undefined
   return special ? [{ effect: 'exchangeDeclared', exchange }] : nothingToDo
 }
 
@@ -611,7 +631,7 @@ function removeOutbound(binding: BindingRecord): void {
   else binding.source.table.remove(binding)
 }
 
-const packetIdQueue = /^mqtt-subscription-(.*)qos2(?:-\d+)?$/s
+export const packetIdQueue: RegExp = /^mqtt-subscription-(.*)qos2(?:-\d+)?$/s
 
 /** An MQTT session binds its queues for packet ids with the name of one (gateways/mqtt/session/received-ids.ts). */
 export function isPacketIdBinding(queue: string, routingKey: string): boolean {
@@ -625,6 +645,11 @@ function isForPacketIds({ destination, routingKey }: BindingRecord): boolean {
 
 /** The queue of an MQTT bridge's local session. It captures the bridge's name, which is shortened if it is long. */
 export const bridgeQueue: RegExp = /^mqtt-subscription-\$bridge\/(.*)qos1$/s
+
+/** Whether the queue is that of an MQTT session which only this node can have: a clean one, or a bridge's. */
+export function isOfLocalSession({ name, owner }: QueueRecord): boolean {
+  return owner === undefined ? bridgeQueue.test(name) : /^mqtt-subscription-.*qos1$/s.test(name)
+}
 
 function isOfQueue(change: TopologyChange): boolean {
   if (change.change === 'bound' || change.change === 'unbound')
