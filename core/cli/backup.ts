@@ -4,14 +4,14 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
-import { backUp } from '../backup/backup.ts'
-import type { Manifest } from '../backup/manifest.ts'
-import { restore, verifyBackup } from '../backup/restore.ts'
-import type { LoadedConfig } from '../config/load.ts'
+import { backUp } from '../node/backup/backup.ts'
+import type { Manifest } from '../node/backup/manifest.ts'
+import { restore, verifyBackup } from '../node/backup/restore.ts'
+import { availableBytes } from '../node/config/available-memory.ts'
+import type { LoadedConfig } from '../node/config/load.ts'
+import { chooseDiskLimit } from '../node/supervisor/disk-limit.ts'
+import { diskLimitBytes } from '../node/supervisor/disk-watch.ts'
 import { clusterFile } from '../store/files/layout.ts'
-import { chooseDiskLimit } from '../supervisor/disk-limit.ts'
-import { diskLimitBytes } from '../supervisor/disk-watch.ts'
-import { availableBytes } from '../supervisor/memory-plan.ts'
 import { sizeText } from './verbs/overview.ts'
 
 export function runBackup(dir: string, loaded: LoadedConfig): Promise<void> {
@@ -21,7 +21,7 @@ export function runBackup(dir: string, loaded: LoadedConfig): Promise<void> {
     const absolute = await chooseDiskLimit(loaded, dataDir, config.shards)
     const manifest = await backUp(dataDir, to, {
       cluster: existsSync(clusterFile(dataDir))
-        ? (await import('../cluster-node/commands.ts')).backupSource(dataDir)
+        ? (await import('../cluster/node/commands.ts')).backupSource(dataDir)
         : undefined,
       diskLimitBytes: diskLimitBytes(
         { ...config, 'disk_free_limit.absolute': absolute },
@@ -43,7 +43,7 @@ export function runBackup(dir: string, loaded: LoadedConfig): Promise<void> {
 export function runRestore(dir: string, config: Config): Promise<void> {
   const dataDir = resolve(config.data_dir)
   return report('nothing was restored', async () => {
-    const cluster = isClustered(config) ? await import('../cluster-node/commands.ts') : undefined
+    const cluster = isClustered(config) ? await import('../cluster/node/commands.ts') : undefined
     const manifest = await (cluster?.clusterCommands.restore(
       resolve(dir),
       dataDir,

@@ -7,15 +7,18 @@ import { findTarget, nodeOf } from './client/target.ts'
 import type { CommandLine, Values } from './command-line.ts'
 import { checkArguments, findVerb, parseCommandLine } from './command-line.ts'
 import { CliError, exitCodes, usageError } from './errors.ts'
-import { nodeCommands, toolHelp, unknownVerb, usage, verbHelp } from './help.ts'
+import { commandLines, toolHelp, unknownVerb, usage, verbHelp } from './help.ts'
+import type { NodeCommand } from './node-command-table.ts'
+import { nodeCommands, usageExitCode } from './node-command-table.ts'
+import type { NodeCall } from './node-commands.ts'
 import { formNames, isForPrograms, render } from './output/output.ts'
 import type { Tool } from './tools.ts'
 import { givenTarget, toolOf } from './tools.ts'
-import type { Call, Result, Verb } from './verb.ts'
+import type { Call, Command, Options, Result, Verb } from './verb.ts'
 import { verbsOf } from './verbs.ts'
 
 /** Loads `node-commands.ts`. `core/main.ts` passes it in, because the build joins only static imports. */
-type NodeCommands = () => Promise<{ runNodeCommand(args: readonly string[]): Promise<void> }>
+type NodeCommands = () => Promise<{ runNodeCommand(call: NodeCall): Promise<void> }>
 
 /** Runs the command line `argv`, which is like `process.argv`, and sets the exit code of the process. */
 export async function runCli(argv: readonly string[], loadNode: NodeCommands): Promise<void> {
@@ -26,8 +29,9 @@ export async function runCli(argv: readonly string[], loadNode: NodeCommands): P
     if (process.stdout.listenerCount('error') === 1) process.exit()
   })
   try {
-    const node = tool.name === 'warren' ? nodeCommand(args) : undefined
-    if (node !== undefined) await (await loadNode()).runNodeCommand(node)
+    const words = args[0] === 'help' ? [...args.slice(1), '--help'] : args
+    const family = tool.name === 'warren' ? nodeCommandsOf(words) : []
+    if (family.length > 0) await runOwn(tool, family, words, loadNode)
     else process.exitCode = await run(tool, args)
   } catch (error) {
     if (!(error instanceof CliError)) throw error
@@ -36,11 +40,32 @@ export async function runCli(argv: readonly string[], loadNode: NodeCommands): P
   }
 }
 
-/** Returns the arguments for `node-commands.ts` if the command, or the help for it, is found there. */
-function nodeCommand(args: readonly string[]): readonly string[] | undefined {
-  const words = args[0] === 'help' ? [...args.slice(1), '--help'] : args
-  const [first = '', second = ''] = words
-  return first in nodeCommands || `${first} ${second}` in nodeCommands ? words : undefined
+/** The commands of the broker itself that begin with the first word. All of `cluster` but `try` are verbs. */
+function nodeCommandsOf([first, second]: readonly string[]): readonly NodeCommand[] {
+  if (first === 'cluster' && second !== 'try') return []
+  return nodeCommands.filter(({ name }) => name.split(' ')[0] === first)
+}
+
+async function runOwn(
+  tool: Tool,
+  family: readonly NodeCommand[],
+  args: readonly string[],
+  loadNode: NodeCommands,
+): Promise<void> {
+  // `config help check` is `config check --help`.
+  if (args[1] === 'help' && family[0]?.name !== args[0])
+    return runOwn(tool, family, [...args.toSpliced(1, 1), '--help'], loadNode)
+  const command = family.find(({ name }) => name.split(' ').every((word, at) => word === args[at]))
+  const options = { ...command?.options, help: { short: 'h', about: 'print help' } }
+  const choices = [`Usage: warren ${args[0]} <command>`, ...commandLines(family)].join('\n')
+  if (parseCommandLine(args, options, true).values['help'] === true) {
+    process.stdout.write(`${command === undefined ? choices : verbHelp(tool, command)}\n`)
+    return
+  }
+  if (command === undefined)
+    throw new CliError(`'${args.slice(0, 2).join(' ')}' is no command\n${choices}`, usageExitCode)
+  const { values, words } = readLine(tool, command, options, args, usageExitCode)
+  await (await loadNode()).runNodeCommand({ name: command.name, values, given: words })
 }
 
 async function run(tool: Tool, args: readonly string[]): Promise<number> {
@@ -60,25 +85,27 @@ async function run(tool: Tool, args: readonly string[]): Promise<number> {
   const found = findVerb(verbsOf(tool), named)
   if (found === undefined) throw usageError(unknownVerb(tool, named.slice(0, 2).join(' ')))
   if (asksHelp) {
-    process.stdout.write(`${verbHelp(tool, found.verb)}\n`)
+    const more = `${tool.name} --help shows the options that every verb has.`
+    process.stdout.write(`${verbHelp(tool, found.verb)}\n\n${more}\n`)
     return exitCodes.done
   }
   return runVerb(tool, found.verb, args)
 }
 
 async function runVerb(tool: Tool, verb: Verb, args: readonly string[]): Promise<number> {
-  const line = readLine(tool, verb, args)
-  const { values } = line
-  const given = findVerb([verb], line.words)?.given ?? []
+  const options = { ...tool.options, ...verb.options }
+  const { values, words: given } = readLine(tool, verb, options, args, exitCodes.usage)
   verb.check?.(...given)
   const form = formOf(tool, values)
-  const call = callOf(tool, verb, values)
+  let call = callOf(tool, verb, values)
   if (
     verb.banner !== undefined &&
     !call.quiet &&
     !isForPrograms(form) &&
     !isQuietList(tool, verb)
   ) {
+    if (!call.has('node') && verb.banner(call, ...given).includes(call.node))
+      call = { ...call, node: await nameOfNode(call) }
     const banner = verb.banner(call, ...given)
     if (banner !== '') process.stdout.write(`${banner}\n`)
   }
@@ -99,21 +126,34 @@ async function runVerb(tool: Tool, verb: Verb, args: readonly string[]): Promise
   return exitCode
 }
 
+/** The name that the node gives itself. If it does not answer, the guess stays, and the verb tells why. */
+async function nameOfNode({ api, node: guess }: Call): Promise<string> {
+  const overview = await api.item('/overview?columns=node').catch(() => undefined)
+  return String(overview?.['node'] ?? guess)
+}
+
 /** RabbitMQ's tools print a line such as `Listing queues ...` above a list. `warren` does not. */
 function isQuietList(tool: Tool, verb: Verb): boolean {
   return tool.name === 'warren' && verb.name.startsWith('list_')
 }
 
-function readLine(tool: Tool, verb: Verb, args: readonly string[]): CommandLine {
+/** The words of the result are the arguments of the command. */
+function readLine(
+  tool: Tool,
+  command: Command,
+  options: Options,
+  args: readonly string[],
+  exitCode: number,
+): CommandLine {
   try {
-    const line = parseCommandLine(args, { ...tool.options, ...verb.options })
-    checkArguments(verb, findVerb([verb], line.words)?.given ?? [])
-    return line
+    const { values, words } = parseCommandLine(args, options)
+    const given = findVerb([command], words)?.given ?? []
+    checkArguments(command, given)
+    return { values, words: given }
   } catch (error) {
     if (!(error instanceof CliError)) throw error
-    throw usageError(
-      `${error.message}\n${usage(tool, verb)}\n${tool.name} help ${verb.name} tells more`,
-    )
+    const more = `${tool.name} help ${command.name} tells more`
+    throw new CliError(`${error.message}\n${usage(tool, command)}\n${more}`, exitCode)
   }
 }
 

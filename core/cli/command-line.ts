@@ -1,8 +1,9 @@
 // Parses command lines: finds the verb, its arguments and the options.
 
 import { parseArgs } from 'node:util'
+import { hidden } from '../../shared/redaction.ts'
 import { usageError } from './errors.ts'
-import type { Option, Options, Verb } from './verb.ts'
+import type { Command, Option, Options } from './verb.ts'
 
 export type Values = Readonly<Record<string, string | boolean | (string | boolean)[] | undefined>>
 
@@ -20,7 +21,7 @@ export function parseCommandLine(
   const described = Object.entries(options).map(([name, option]) => [name, describe(option)])
   try {
     const { values, positionals } = parseArgs({
-      args: joinNegative(args, options),
+      args: joinNegative(repeatLists(args, options), options),
       options: Object.fromEntries(described),
       strict: !lenient,
       allowPositionals: true,
@@ -28,7 +29,10 @@ export function parseCommandLine(
     return { values, words: positionals }
   } catch (error) {
     // Node.js adds advice for programmers after the first sentence.
-    throw usageError(String((error as Error).message).split('. ')[0] ?? '')
+    const [text = ''] = (error as Error).message.split(/\.\s/)
+    const typed = /^Unknown option '--(.+)'/.exec(text)?.[1]
+    const meant = typed && nearest(typed, Object.keys(options))
+    throw usageError(meant ? `${text}: did you mean '--${meant}'?` : text)
   }
 }
 
@@ -56,13 +60,25 @@ function joinNegative(args: readonly string[], options: Options): string[] {
   return joined
 }
 
+/** Turns `--ignore a b` into `--ignore a --ignore b`, for the options that take several words. */
+function repeatLists(args: readonly string[], options: Options): string[] {
+  const lists = Object.entries(options)
+    .filter(([, { value, many }]) => many === true && value?.endsWith('...'))
+    .flatMap(([name, { short }]) => [`--${name}`, short && `-${short}`])
+  let option = ''
+  return args.flatMap((arg, at) => {
+    if (arg.startsWith('-')) option = arg
+    return lists.includes(option) && arg !== option && args[at - 1] !== option ? [option, arg] : arg
+  })
+}
+
 /** Finds the verb that `words` begin with. The other words are its arguments. */
-export function findVerb(
-  verbs: readonly Verb[],
+export function findVerb<V extends Command>(
+  verbs: readonly V[],
   words: readonly string[],
-): { readonly verb: Verb; readonly given: readonly string[] } | undefined {
+): { readonly verb: V; readonly given: readonly string[] } | undefined {
   const [first = '', second = ''] = words
-  const named = (name: string): Verb | undefined => verbs.find((verb) => verb.name === name)
+  const named = (name: string): V | undefined => verbs.find((verb) => verb.name === name)
   const two = named(`${first} ${second}`) ?? namedByNoun(verbs, first, second)
   if (two !== undefined) return { verb: two, given: words.slice(2) }
   const one = named(first) ?? onlyOne(verbs.filter(({ name }) => name.startsWith(`${first} `)))
@@ -70,23 +86,32 @@ export function findVerb(
 }
 
 /** Lets people type `publish` for `publish message`, as no other verb begins with `publish`. */
-function onlyOne(verbs: readonly Verb[]): Verb | undefined {
+function onlyOne<V>(verbs: readonly V[]): V | undefined {
   return verbs.length === 1 ? verbs[0] : undefined
 }
 
 /** Newer versions of rabbitmqadmin accept `queues declare` for `declare queue`. */
-function namedByNoun(verbs: readonly Verb[], noun: string, verb: string): Verb | undefined {
+function namedByNoun<V extends Command>(
+  verbs: readonly V[],
+  noun: string,
+  verb: string,
+): V | undefined {
   const singular = noun.replace(/ies$/, 'y').replace(/s$/, '')
   return verbs.find(({ name }) => name === `${verb} ${noun}` || name === `${verb} ${singular}`)
 }
 
 /** Throws if there are too few or too many arguments. */
-export function checkArguments(verb: Verb, given: readonly string[]): void {
+export function checkArguments(verb: Command, given: readonly string[]): void {
   const wanted = verb.arguments ?? []
   const missing = wanted.slice(given.length).find(({ optional }) => optional !== true)
   if (missing !== undefined) throw usageError(`<${missing.name}> is missing`)
   if (given.length > wanted.length && wanted.at(-1)?.many !== true)
-    throw usageError(`'${given[wanted.length]}' is one argument too many`)
+    throw usageError(`${quoted(given[wanted.length] ?? '')} is one argument too many`)
+}
+
+/** What was typed in the wrong place may be an address with a password. */
+export function quoted(typed: string): string {
+  return `'${typed.replace(/:(?!\/\/).*@/s, `:${hidden}@`)}'`
 }
 
 /** Returns the name that was probably meant, if one of `names` is similar to what was typed. */

@@ -1,25 +1,13 @@
 // The texts of `--help` and `help <verb>`, made from the definitions of the verbs.
 
-import { nearest } from './command-line.ts'
+import { nearest, quoted } from './command-line.ts'
+import { nodeCommands } from './node-command-table.ts'
 import type { Tool } from './tools.ts'
-import type { Argument, Option, Options, Verb } from './verb.ts'
+import type { Argument, Command, Option, Options, Verb } from './verb.ts'
 import { groupsOf, verbsOf } from './verbs.ts'
 
-/** The commands of `warren` that need no running broker. They are in `node-commands.ts`. */
-export const nodeCommands: Readonly<Record<string, string>> = {
-  start: 'run the broker',
-  'test-server': 'run a broker for tests: in memory, with a clock and faults to control',
-  doctor: 'name what is unsafe in this installation',
-  tls: 'make certificates for development',
-  'cluster try': 'run a cluster of three nodes on this machine',
-  config: 'check or show the configuration',
-  backup: 'copy all messages and definitions to a folder, while the broker runs',
-  restore: 'make a data directory of a backup, or check a backup',
-  'check-data': 'read a data directory that no broker uses, and say what it finds',
-}
-
 export function toolHelp(tool: Tool): string {
-  const own = tool.name === 'warren' ? ['The broker itself', ...lines(nodeCommands), ''] : []
+  const own = tool.name === 'warren' ? ['The broker itself', ...commandLines(nodeCommands), ''] : []
   return [
     `${tool.name}: ${tool.about}`,
     '',
@@ -38,8 +26,8 @@ export function toolHelp(tool: Tool): string {
   ].join('\n')
 }
 
-function lines(told: Readonly<Record<string, string>>): string[] {
-  return Object.entries(told).map(([name, about]) => `  ${name.padEnd(12)} ${about}`)
+export function commandLines(commands: readonly Command[]): string[] {
+  return commands.map(({ name, about }) => `  ${name.padEnd(16)} ${about}`)
 }
 
 /** Lists the names of verbs. Those with the same first word are joined: `context add|use|list`. */
@@ -64,7 +52,7 @@ function wrap(words: readonly string[], indent: number, between = ' '): string {
   return rows.join(`${between.trimEnd()}\n${' '.repeat(indent)}`)
 }
 
-export function verbHelp(tool: Tool, verb: Verb): string {
+export function verbHelp(tool: Tool, verb: Command): string {
   const told = (verb.arguments ?? []).filter(({ about }) => about !== undefined)
   const options = verb.options ?? {}
   const examples = (verb.examples ?? []).map((example) => `  ${tool.name} ${example}`)
@@ -78,12 +66,11 @@ export function verbHelp(tool: Tool, verb: Verb): string {
     ),
     ...section('Options', optionLines(options)),
     ...section('Examples', examples),
-    '',
-    `${tool.name} --help shows the options that every verb has.`,
+    ...(verb.notes === undefined ? [] : ['', verb.notes]),
   ].join('\n')
 }
 
-export function usage(tool: Tool, verb: Verb): string {
+export function usage(tool: Tool, verb: Command): string {
   const given = (verb.arguments ?? []).map(argumentText)
   return `Usage: ${[tool.name, verb.name, ...given, '[options]'].join(' ')}`
 }
@@ -109,10 +96,12 @@ function optionText(name: string, { short, value }: Option): string {
 }
 
 export function unknownVerb(tool: Tool, typed: string): string {
-  const commands = tool.name === 'warren' ? Object.keys(nodeCommands) : []
-  const known = [...commands, ...verbsOf(tool).map(({ name }) => name)]
+  const commands = tool.name === 'warren' ? nodeCommands : []
+  const known = [...commands, ...verbsOf(tool)].map(({ name }) => name)
   const meant = nearest(typed, known)
-  const hint =
-    meant === undefined ? `${tool.name} --help lists the verbs` : `did you mean '${meant}'?`
-  return `there is no verb '${typed}': ${hint}`
+  const family = known.filter((name) => name.startsWith(`${typed.split(' ')[0]} `))
+  const others =
+    family.length > 0 ? `there are ${family.join(', ')}` : `${tool.name} --help lists the verbs`
+  const hint = meant === undefined ? others : `did you mean '${meant}'?`
+  return `there is no verb ${quoted(typed)}: ${hint}`
 }

@@ -6,7 +6,7 @@ import { isIP } from 'node:net'
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import { domainToASCII } from 'node:url'
-import { Authority } from '../config/x509.ts'
+import { Authority } from '../node/config/x509.ts'
 
 export interface SelfSignedOptions {
   readonly dir: string

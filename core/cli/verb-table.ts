@@ -1,6 +1,6 @@
 // Makes the table of verbs in README.md. `npm run docs` updates it.
 
-import { insertBetween } from '../config/render-docs.ts'
+import { insertBetween } from '../node/config/render-docs.ts'
 import { shortNames } from './help.ts'
 import { toolOf } from './tools.ts'
 import type { VerbGroup } from './verbs.ts'

@@ -17,7 +17,8 @@ export type ToolName =
   | 'rabbitmq-plugins'
   | 'rabbitmqadmin'
 
-export interface Verb {
+/** What the parser and the help need to know. */
+export interface Command {
   /** One word, or two as in `context add`. */
   readonly name: string
   /** Says what the verb does, beginning with a verb in lower case. */
@@ -26,6 +27,11 @@ export interface Verb {
   readonly options?: Options
   /** Command lines without the name of the program. */
   readonly examples?: readonly string[]
+  /** Ends the help. */
+  readonly notes?: string
+}
+
+export interface Verb extends Command {
   /** How long to wait for an answer without `--timeout`, if 60 seconds are not enough. */
   readonly timeoutSeconds?: number
   /** Throws if the arguments are wrong. It runs before anything is printed. */
@@ -54,7 +60,7 @@ export type Options = Readonly<Record<string, Option>>
 
 export interface Option {
   readonly about: string
-  /** The name of the value in the help. An option without a value is a switch. */
+  /** The name of the value in the help. An option without a value is a switch. `code...` takes all words up to the next option. */
   readonly value?: string
   /** The letter of the short form. */
   readonly short?: string

@@ -11,6 +11,7 @@ import { exchangeVerbs } from './verbs/exchanges.ts'
 import { healthVerbs } from './verbs/health.ts'
 import { linkVerbs } from './verbs/links.ts'
 import { messageVerbs } from './verbs/messages.ts'
+import { migrationVerbs } from './verbs/migration.ts'
 import { mqttVerbs } from './verbs/mqtt.ts'
 import { clusterVerbs, longStatus } from './verbs/node.ts'
 import { absentVerbs } from './verbs/not-here.ts'
@@ -19,11 +20,13 @@ import { parameterVerbs } from './verbs/parameters.ts'
 import { permissionVerbs } from './verbs/permissions.ts'
 import { pluginVerbs } from './verbs/plugins.ts'
 import { policyVerbs } from './verbs/policies.ts'
+import { queueAlterationVerbs } from './verbs/queue-alteration.ts'
 import { queueControlVerbs } from './verbs/queue-control.ts'
 import { queueVerbs } from './verbs/queues.ts'
 import { replicaVerbs } from './verbs/replicas.ts'
 import { routingVerbs } from './verbs/routing.ts'
 import { securityVerbs } from './verbs/security.ts'
+import { settingVerbs } from './verbs/settings.ts'
 import { shellVerbs } from './verbs/shell.ts'
 import { shortStatus } from './verbs/status.ts'
 import { streamClientVerbs } from './verbs/stream-clients.ts'
@@ -42,7 +45,10 @@ export interface VerbGroup {
 
 /** The verbs of rabbitmqctl and of rabbitmq-diagnostics, -queues, -streams and -upgrade. Each of them has them all. */
 const forOperators: readonly VerbGroup[] = [
-  { title: 'Queues', verbs: [...queueVerbs, ...queueControlVerbs, ...replicaVerbs] },
+  {
+    title: 'Queues',
+    verbs: [...queueVerbs, ...queueAlterationVerbs, ...queueControlVerbs, ...replicaVerbs],
+  },
   { title: 'Streams', verbs: streamVerbs },
   { title: 'Delayed messages', verbs: delayedMessageVerbs },
   { title: 'Exchanges and bindings', verbs: [...exchangeVerbs, ...routingVerbs] },
@@ -56,6 +62,7 @@ const forOperators: readonly VerbGroup[] = [
   { title: 'Runtime parameters', verbs: parameterVerbs },
   { title: 'Shovels and federation', verbs: linkVerbs },
   { title: 'Definitions', verbs: definitionVerbs },
+  { title: 'Settings and logs of a node', verbs: settingVerbs },
   { title: 'Checks', verbs: healthVerbs },
   { title: 'Cluster', verbs: [...memberVerbs, ...clusterVerbs] },
   { title: 'Restarts and upgrades', verbs: upgradeVerbs },
@@ -73,6 +80,7 @@ export function groupsOf(tool: Tool): readonly VerbGroup[] {
       return [
         { title: 'At a glance', verbs: [shortStatus, top, tail, trace] },
         ...forOperators,
+        { title: 'Moving in from another broker', verbs: migrationVerbs },
         ...objectGroups,
         { title: 'Which broker', verbs: contextVerbs },
         { title: 'Shell', verbs: shellVerbs(() => verbsOf(tool), tool.options) },

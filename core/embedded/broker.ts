@@ -9,6 +9,7 @@ import type { ReadDefinitions } from '../../shared/definitions/reader.ts'
 import { readDefinitions } from '../../shared/definitions/reader.ts'
 import { tryImport } from '../../shared/definitions/trial.ts'
 import { createLog } from '../../shared/log.ts'
+import { systemExchanges } from '../../shared/topology/system-exchanges.ts'
 import type { Broker, BrokerOptions } from './api.ts'
 import { checkChoice, checkCount, checkOptions, durationMs } from './arguments.ts'
 import { TestClock } from './clock.ts'
@@ -25,7 +26,8 @@ export async function startBroker(options: BrokerOptions): Promise<Broker> {
   checkChoice('clock', options.clock, ['manual', 'running'])
   checkCount('now', options.now?.valueOf(), 0)
   const config = configOf(options)
-  const definitions = options.definitions && readDefinitions(options.definitions)
+  const definitions =
+    options.definitions && readDefinitions(options.definitions, undefined, systemExchanges(config))
   const log = createLog((level, message, fields) => options.onLog?.({ level, message, ...fields }))
   const url = new URL(`../../gateways/embedded/index${extname(import.meta.url)}`, import.meta.url)
     .href

@@ -1,9 +1,9 @@
 // The faults that a test can ask for.
 
 import { Alarm } from '../../shared/bus/link.ts'
-import type { Consumer } from '../queue/consumer.ts'
-import { Block } from '../queue/consumer.ts'
-import type { Queue } from '../queue/queue.ts'
+import type { Consumer } from '../model/queue/consumer.ts'
+import { Block } from '../model/queue/consumer.ts'
+import type { Queue } from '../model/queue/queue.ts'
 import type {
   CutOptions,
   Fault,

@@ -4,8 +4,8 @@
 import type { ArenaMemory } from '../../shared/bus/arena.ts'
 import { createArena } from '../../shared/bus/arena.ts'
 import type { ShardCounters } from '../../shared/bus/mail.ts'
-import { createRateMemory } from '../state/publish-rates.ts'
-import { createShardCounters } from '../state/shard-counters.ts'
+import { createRateMemory } from '../shard/state/publish-rates.ts'
+import { createShardCounters } from '../shard/state/shard-counters.ts'
 
 export interface NodeMemory {
   readonly arena: ArenaMemory

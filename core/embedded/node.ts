@@ -16,10 +16,10 @@ import type { GatewayStart } from '../../shared/bus/mail.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { ErrorFields, Log } from '../../shared/log.ts'
 import { nodeNameOn } from '../../shared/node-name.ts'
-import { provision, registrySettings } from '../registry/provision.ts'
+import { noStorage } from '../model/log/storage.ts'
+import { provision, registrySettings } from '../shard/registry/provision.ts'
 import { Shard } from '../shard/shard.ts'
-import type { ShardState } from '../state/shard-state.ts'
-import { noStorage } from '../state/storage.ts'
+import type { ShardState } from '../shard/state/shard-state.ts'
 import type { TestClock } from './clock.ts'
 import { Interceptor } from './interceptor.ts'
 import type { NodeMemory } from './memory.ts'
@@ -87,6 +87,7 @@ export class EmbeddedNode implements EmbeddedHost {
       counters: parts.counters,
       rates: parts.rates,
       loginRules: config,
+      systemExchanges: config['event_exchange.enabled'] ? config : undefined,
       report: (level, msg, fields) => log[level](msg, fields as ErrorFields),
       interceptor: this.interceptor,
     })

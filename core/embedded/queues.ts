@@ -4,13 +4,12 @@ import { isPromise } from 'node:util/types'
 import { entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
 import { monotonicNow } from '../../shared/clock.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
-import { levelOf } from '../log/log.ts'
-import { readContent } from '../message/entry-content.ts'
-import { unsettled } from '../operator/queue-commands.ts'
-import { browse } from '../queue/browse.ts'
-import { MessageQueue } from '../queue/message-queue.ts'
-import type { Queue } from '../queue/queue.ts'
-import { StreamQueue } from '../stream/stream-queue.ts'
+import { readContent } from '../model/message/entry-content.ts'
+import { browse } from '../model/queue/browse.ts'
+import { MessageQueue } from '../model/queue/message-queue.ts'
+import type { Queue } from '../model/queue/queue.ts'
+import { StreamQueue } from '../model/stream/stream-queue.ts'
+import { unsettled } from '../shard/operator/queue-commands.ts'
 import type { Message, QueueCondition, QueueStatus, QueueView, WaitOptions } from './api.ts'
 import { checkOptions, durationMs } from './arguments.ts'
 import { messageOf } from './message.ts'
@@ -102,7 +101,14 @@ function statusOf({ state }: EmbeddedNode, { id, name, vhost }: QueueRecord): Qu
   const ready = queue?.readyCount() ?? 0
   const unacked = queue?.unackedCount ?? 0
   const consumers = queue?.consumers.all.size ?? 0
-  return { name, vhost: vhost.name, messages: ready + unacked, ready, unacked, consumers }
+  return {
+    name,
+    vhost: vhost.name,
+    messages: ready + unacked + (queue?.delayedCount() ?? 0),
+    ready,
+    unacked,
+    consumers,
+  }
 }
 
 function describeQueues(node: EmbeddedNode): string {
@@ -119,9 +125,7 @@ function readyMessages({ state }: EmbeddedNode, queue: MessageQueue): Message[] 
   const words = new Int32Array(entryWords + extentsMax * extentWords)
   return queue.messages.levels
     .lists()
-    .reverse()
     .flatMap((list) => browse(list, 0, all))
-    .sort((one, other) => levelOf(other.position) - levelOf(one.position))
     .map(({ row }) => {
       state.messages.writeEntry(row, words, 0)
       return messageOf(readContent(state.arena, words, 0))

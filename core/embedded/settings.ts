@@ -8,8 +8,8 @@ import type { ListenerKey } from '../../shared/config/services.ts'
 import { serviceListeners } from '../../shared/config/services.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import { formatHost } from '../../shared/listening-address.ts'
-import { loadConfig } from '../config/load.ts'
-import { ConfigError } from '../config/resolution.ts'
+import { loadConfig } from '../node/config/load.ts'
+import { ConfigError } from '../node/config/resolution.ts'
 import type { BrokerOptions, BrokerUrls } from './api.ts'
 
 /** The settings that say where to listen without TLS, and that `settings` does not touch. */
@@ -40,6 +40,7 @@ export function configOf({ settings = {} }: BrokerOptions): Config {
     'stream.advertised_host=127.0.0.1',
     ...Object.entries(settings).map(([key, value]) => `${key}=${value}`),
     'shards=1',
+    'gateways.amqp.workers=1',
     // Clients run on the same thread, and the clock may stand still.
     'gateways.busy_poll_us=0',
   ]

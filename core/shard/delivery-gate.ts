@@ -2,7 +2,7 @@
 // that the next leader knows of it. The records for a gateway keep their order, so all later ones wait with it.
 
 import type { Lane } from '../../shared/bus/lane.ts'
-import type { Log } from '../log/log.ts'
+import type { Log } from '../model/log/log.ts'
 
 /** The records of a lane up to `total` may leave when the log has reached `position`. */
 interface Batch {

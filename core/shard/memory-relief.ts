@@ -2,9 +2,10 @@
 // would outlast its cause.
 
 import { Alarm, NodeWord } from '../../shared/bus/link.ts'
-import type { DeduplicatingExchanges } from '../dispatch/deduplicating-exchanges.ts'
-import { MessageQueue } from '../queue/message-queue.ts'
-import type { ShardState } from '../state/shard-state.ts'
+import { MessageQueue } from '../model/queue/message-queue.ts'
+import type { DeduplicatingExchanges } from './dispatch/deduplicating-exchanges.ts'
+import { historyBytesInAlarm } from './state/recent-histories.ts'
+import type { ShardState } from './state/shard-state.ts'
 
 const restMs = 2000
 /** The shard rests a millisecond longer for so many ids, so that looking at them takes about 5 % of its time. */
@@ -23,6 +24,7 @@ export class MemoryRelief {
   turn(now: number): void {
     const { nodeWords, messages, queues } = this.state
     if ((Atomics.load(nodeWords, NodeWord.alarms) & Alarm.memory) === 0 || now < this.dueAt) return
+    this.state.histories.trim(historyBytesInAlarm)
     messages.shrink()
     let ids = this.exchanges.forgetExpired()
     for (const queue of queues.loaded.values())

@@ -15,15 +15,12 @@ import { wallNow } from '../../shared/bus/wall-clock.ts'
 import { monotonicNow } from '../../shared/clock.ts'
 import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
-import { collectForMemoryAlarm } from '../../shared/garbage.ts'
+import { categorized } from '../../shared/log.ts'
 import { nodeNameOn } from '../../shared/node-name.ts'
 import { groupOfShard, registryShard, shardsOfGroup } from '../../shared/placement.ts'
+import { collectAsAsked } from '../../shared/system/garbage.ts'
+import { systemExchanges } from '../../shared/topology/system-exchanges.ts'
 import { TopologyDigests } from '../../shared/topology/topology-digests.ts'
-import type { Declarations } from '../registry/declarations.ts'
-import type { LoadedMetadata } from '../registry/metadata-port.ts'
-import { MetadataPort } from '../registry/metadata-port.ts'
-import { deleteNonDurable } from '../registry/non-durable.ts'
-import { provision, registrySettings } from '../registry/provision.ts'
 import { shardFolder } from '../store/files/layout.ts'
 import type { PreloadSink, Survivors } from '../store/files/thread-storage.ts'
 import { openThreadStorage } from '../store/files/thread-storage.ts'
@@ -31,6 +28,11 @@ import type { ChangesPart } from '../store/metadata/metadata-mail.ts'
 import { NoMetadata } from '../store/metadata/metadata-store.ts'
 import { ShardStore } from '../store/shard-store.ts'
 import { generationBytes } from '../store/wal/generations.ts'
+import type { Declarations } from './registry/declarations.ts'
+import type { LoadedMetadata } from './registry/metadata-port.ts'
+import { MetadataPort } from './registry/metadata-port.ts'
+import { deleteNonDurable } from './registry/non-durable.ts'
+import { provision, registrySettings } from './registry/provision.ts'
 import { Shard } from './shard.ts'
 
 /** An idle shard rests at most this long, and then looks for slabs that can be used again. */
@@ -187,10 +189,12 @@ export class ShardRunner {
       alarmCopiesMax: start.alarmCopiesMax,
       counters: start.counters,
       loginRules: this.config,
+      systemExchanges: systemExchanges(this.config).length > 0 ? this.config : undefined,
       audit: this.config['log.audit.file']
         ? (entry) => this.report({ report: 'audit', entry })
         : undefined,
-      report: (level, msg, fields) => this.report({ report: 'log', level, msg, fields }),
+      report: (level, msg, fields) =>
+        this.report({ report: 'log', level, msg, fields: categorized(fields, 'queue') }),
     })
     for (let peer = 0; peer < start.shards; peer++) {
       const toPeer = start.toShards[peer]
@@ -252,8 +256,10 @@ export class ShardRunner {
       const mail = got.message as ShardMail
       if (mail.mail === 'stop') return false
       if (mail.mail === 'finish') shard.finish()
-      else if (mail.mail === 'collectGarbage') collectForMemoryAlarm()
+      else if (mail.mail === 'collectGarbage') collectAsAsked(mail)
       else if (mail.mail === 'admin') this.answer(mail.request, mail.command)
+      else if (mail.mail === 'logLines')
+        for (const line of mail.lines) shard.state.outbox?.onLogLine(line)
       else if (mail.mail === 'gateway') shard.addGateway(mail.link, mail.bell, mail.name)
       else if (mail.mail === 'consumersLeave') shard.requests.takeover.onConsumersLeave()
       else if (mail.mail === 'gatewayLeaves') shard.onGatewayLeaves(mail.link)

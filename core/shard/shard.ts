@@ -16,46 +16,49 @@ import type { WriteLog } from '../../shared/log.ts'
 import { registryShard } from '../../shared/placement.ts'
 import { ProtocolColumn } from '../../shared/statistics/columns.ts'
 import type { TopologyDigests } from '../../shared/topology/topology-digests.ts'
-import { Arrivals } from '../dispatch/arrivals.ts'
-import { BackendQuestions } from '../dispatch/backend-questions.ts'
-import { DeadLetters } from '../dispatch/dead-letters.ts'
-import { DeduplicatedMessages } from '../dispatch/deduplicated-messages.ts'
-import { DeduplicatingExchanges } from '../dispatch/deduplicating-exchanges.ts'
-import { DelayedReleases } from '../dispatch/delayed-releases.ts'
-import { Dispatcher } from '../dispatch/dispatch.ts'
-import { FanOutScheduler, passingAnswerBytesMax } from '../dispatch/fan-out-scheduler.ts'
-import { Firehose } from '../dispatch/firehose.ts'
-import { GatewaySubscriptions } from '../dispatch/gateway-subscriptions.ts'
-import type { MessageInterceptor } from '../dispatch/message-taps.ts'
-import { MessageTaps } from '../dispatch/message-taps.ts'
-import { Publisher } from '../dispatch/publisher.ts'
-import { SplittingDispatcher } from '../dispatch/splitting-dispatcher.ts'
-import { Compactor } from '../message/compactor.ts'
-import { Redrives } from '../operator/redrive.ts'
-import type { Consumer } from '../queue/consumer.ts'
-import { Block } from '../queue/consumer.ts'
-import { remoteLimit } from '../queue/delivery-budget.ts'
-import type { Queue } from '../queue/queue.ts'
-import { UnwrittenBytes } from '../queue/unwritten-bytes.ts'
-import { DeliveryTimeouts } from '../requests/delivery-timeouts.ts'
-import { requeueBeforeClose, takesSettlement } from '../requests/mass-requeue.ts'
-import { PermissionGate } from '../requests/permission-gate.ts'
-import { ReplyQueues } from '../requests/reply-queues.ts'
-import { RequestHandler } from '../requests/request-handler.ts'
-import type { RequestParts } from '../requests/request-parts.ts'
-import { credit, grant, linkCredit, release, settle } from '../requests/settlement.ts'
-import { StreamClients } from '../requests/stream-clients.ts'
-import type { ShardChannel } from '../state/connections.ts'
-import { GatewayEnd } from '../state/connections.ts'
-import { PeerLink } from '../state/peer-link.ts'
-import { QueueFactory } from '../state/queue-factory.ts'
-import { createShardMemory } from '../state/shard-memory.ts'
-import { ShardState } from '../state/shard-state.ts'
-import type { ShardStorage } from '../state/storage.ts'
+import type { ShardStorage } from '../model/log/storage.ts'
+import { Compactor } from '../model/message/compactor.ts'
+import { createShardMemory } from '../model/message/shard-memory.ts'
+import type { Consumer } from '../model/queue/consumer.ts'
+import { Block } from '../model/queue/consumer.ts'
+import { remoteLimit } from '../model/queue/delivery-budget.ts'
+import type { Queue } from '../model/queue/queue.ts'
+import { UnwrittenBytes } from '../model/queue/unwritten-bytes.ts'
+import type { RegistrySettings } from '../model/topology/decision.ts'
 import type { MetadataStore } from '../store/metadata/metadata-store.ts'
-import type { RegistrySettings } from '../topology/decision.ts'
 import { DeliveryGate } from './delivery-gate.ts'
+import { Arrivals } from './dispatch/arrivals.ts'
+import { BackendQuestions } from './dispatch/backend-questions.ts'
+import { DeadLetters } from './dispatch/dead-letters.ts'
+import { DeduplicatedMessages } from './dispatch/deduplicated-messages.ts'
+import { DeduplicatingExchanges } from './dispatch/deduplicating-exchanges.ts'
+import { DelayedReleases } from './dispatch/delayed-releases.ts'
+import { Dispatcher } from './dispatch/dispatch.ts'
+import { FanOutScheduler, passingAnswerBytesMax } from './dispatch/fan-out-scheduler.ts'
+import { Firehose } from './dispatch/firehose.ts'
+import { GatewaySubscriptions } from './dispatch/gateway-subscriptions.ts'
+import { HistoryReplays } from './dispatch/history-replays.ts'
+import type { MessageInterceptor } from './dispatch/message-taps.ts'
+import { MessageTaps } from './dispatch/message-taps.ts'
+import { Publisher } from './dispatch/publisher.ts'
+import { SplittingDispatcher } from './dispatch/splitting-dispatcher.ts'
+import { SystemPublisher } from './dispatch/system-publisher.ts'
 import { MemoryRelief } from './memory-relief.ts'
+import { Jobs } from './operator/job.ts'
+import { PrioritySorts } from './operator/priority-sort.ts'
+import { DeliveryTimeouts } from './requests/delivery-timeouts.ts'
+import { requeueBeforeClose, takesSettlement } from './requests/mass-requeue.ts'
+import { PermissionGate } from './requests/permission-gate.ts'
+import { ReplyQueues } from './requests/reply-queues.ts'
+import { RequestHandler } from './requests/request-handler.ts'
+import type { RequestParts } from './requests/request-parts.ts'
+import { credit, grant, linkCredit, release, settle } from './requests/settlement.ts'
+import { StreamClients } from './requests/stream-clients.ts'
+import type { ShardChannel } from './state/connections.ts'
+import { GatewayEnd } from './state/connections.ts'
+import { PeerLink } from './state/peer-link.ts'
+import { QueueFactory } from './state/queue-factory.ts'
+import { ShardState } from './state/shard-state.ts'
 
 export interface ShardOptions {
   readonly shard: number
@@ -84,6 +87,8 @@ export interface ShardOptions {
   readonly loginRules?: Config
   /** Writes to the audit log, if the node has one. */
   readonly audit?: Audit | undefined
+  /** The settings of a node that has an exchange for its events or its log. */
+  readonly systemExchanges?: Config | undefined
   readonly interceptor?: MessageInterceptor
   /** See ShardState. */
   readonly nodeWords?: SharedArrayBuffer | undefined
@@ -129,6 +134,8 @@ export class Shard {
   private readonly deduplicated: DeduplicatedMessages
   private readonly deadLetters: DeadLetters
   private readonly firehose: Firehose
+  /** It is made when the shard has its messages back. */
+  private system: SystemPublisher | undefined = undefined
   private readonly parts: RequestParts
   private readonly publisher: Publisher
   private readonly fanOuts: FanOutScheduler
@@ -142,11 +149,11 @@ export class Shard {
   private readonly copiesMax: number
   private lastCommitted = 0
   /** Before this time the counters are not written again. */
-  private countersDue: number
+  private countersDue = 0
   /** Some slabs can't be used again before a gateway or the log is done with them. */
-  private slabsWait: boolean
+  private slabsWait = false
   /** The node stops: nothing expires any more, and only the last dead letters set out for other queues. */
-  private finishing: boolean
+  private finishing = false
   /** Until when those are sent; 0 when that is over. */
   private deadLettersUntil = 0
   private readsAllPeers: boolean
@@ -190,7 +197,11 @@ export class Shard {
       deduplicated,
       delayed: new DelayedReleases(state, splitting, deduplicated, taps),
       deduplicating,
-      redrives: new Redrives(state, deadLetters),
+      replays: new HistoryReplays(state, splitting),
+      deadLetters,
+      splitting,
+      jobs: new Jobs(),
+      sorts: new PrioritySorts(state),
       timeouts: new DeliveryTimeouts(state, deliveryTimeoutMs),
       streamClients: new StreamClients(state),
       replies,
@@ -212,20 +223,21 @@ export class Shard {
     this.arrivals = new Arrivals(state, dispatcher, (key, id) =>
       replies.find(key, id, this.requests.takeover),
     )
-    const { reclaimer, messages, slabs } = state
-    this.compactor = new Compactor(state.arena, messages, reclaimer, slabs)
+    this.compactor = new Compactor(state.arena, state.messages, state.reclaimer, state.slabs)
     this.relief = new MemoryRelief(state, deduplicating)
     this.waitingForLog = []
     this.copiesMax = options.shards === 1 ? copiesPerDrain : 2 ** 30
     this.deliveryGate = state.log.tracksDeliveries ? new DeliveryGate(state.log) : undefined
-    this.countersDue = 0
-    this.slabsWait = false
-    this.finishing = false
     this.readsAllPeers = options.onRecovered === undefined
-    this.requests.recovery.whenDone(() => {
-      this.readsAllPeers = true
-      options.onRecovered?.()
-    })
+    this.requests.recovery.whenDone(() => this.onRecovered(options))
+  }
+
+  private onRecovered(options: ShardOptions): void {
+    const { state, splitting, deduplicated } = this
+    this.readsAllPeers = true
+    this.parts.sorts.onRecovered()
+    this.system = state.outbox && new SystemPublisher(state, state.outbox, splitting, deduplicated)
+    options.onRecovered?.()
   }
 
   /** Connects this shard with another one by the two rings between them. */
@@ -312,6 +324,9 @@ export class Shard {
     else if (!holdsMessages && deadLetters.turn()) any = true
     const holdsDelayed = this.finishing || holdsMessages || state.areConsumersAway
     if (this.parts.delayed.turn(holdsDelayed)) any = true
+    if (this.parts.replays.turn()) any = true
+    if (this.parts.jobs.turn()) any = true
+    if (this.system !== undefined && !this.finishing && this.system.turn()) any = true
     if (deduplicated.turn()) any = true
     if (this.splitting.turn()) any = true
     if (this.serve()) any = true
@@ -360,6 +375,7 @@ export class Shard {
   /** Called when the node stops. From now on the shard only ends what it has begun. */
   finish(): void {
     this.finishing = true
+    this.parts.jobs.finish()
     this.deadLettersUntil = this.state.clock.now + lastDeadLettersMs
   }
 
@@ -477,7 +493,7 @@ export class Shard {
           break
         }
       } else if (type === Record.forwarded) {
-        peer.answered(words[i + 1] as number, words[i + 2] === 1)
+        peer.answered(words[i + 1] as number, words[i + 2] as number)
       } else if (type === Record.ask) this.parts.deduplicating.onAsk(peer, i)
       else if (type === Record.judged) {
         this.parts.deduplicating.onJudged(peer, words[i + 1] as number, words[i + 2] as number)
@@ -638,7 +654,11 @@ export class Shard {
     const { arrivals } = peer
     while (arrivals.advance(this.state.log.committedUpTo)) {
       assert(arrivals.runCount > 0, 'a run has publishes')
-      peer.lane.short(Record.forwarded, arrivals.runCount, arrivals.runRefused ? 1 : 0)
+      peer.lane.short(
+        Record.forwarded,
+        arrivals.runCount,
+        arrivals.runRefused ? 1 + arrivals.runRefuser : 0,
+      )
       arrivals.takeRun()
     }
   }

@@ -1,5 +1,5 @@
 // Which ids of queues and exchanges the files of a shard name, also of those that are gone. No new one may get such an
-// id (see core/registry/id-renewal.ts).
+// id (see core/shard/registry/id-renewal.ts).
 
 import { isMissing } from '../../shared/stream/log-cursor.ts'
 import type { Disk } from './files/disk.ts'

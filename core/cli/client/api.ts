@@ -81,6 +81,10 @@ export class Api {
     return this.#successful('POST', at, body)
   }
 
+  patch(at: string, body: unknown): Promise<unknown> {
+    return this.#successful('PATCH', at, body)
+  }
+
   delete(at: string, headers: Readonly<Record<string, string>> = {}): Promise<unknown> {
     return this.#successful('DELETE', at, undefined, headers)
   }

@@ -2,6 +2,7 @@
 // over the context in use. The default is a broker on this machine.
 
 import { hostname } from 'node:os'
+import { isServiceLink } from '../../../shared/config/service-links.ts'
 import { formatHost } from '../../../shared/listening-address.ts'
 import { usageError } from '../errors.ts'
 import type { Contexts, SavedTarget } from './contexts.ts'
@@ -72,9 +73,11 @@ export function hostOfNode(node: string): string {
   return host === hostname() || host === hostname().split('.')[0] ? 'localhost' : host
 }
 
-/** Guesses the name of the node, for the lines that are printed before the broker has answered. */
+/** Guesses the name of the node, for lines that are printed without asking it. */
 export function nodeOf({ host }: Target, tool: string): string {
-  return `${tool === 'warren' ? 'warren' : 'rabbit'}@${isHere(host) ? hostname().split('.')[0] : host}`
+  // Other loopback addresses tell the nodes of a cluster on one machine apart.
+  const isDefault = ['localhost', '::1', '127.0.0.1'].includes(host)
+  return `${tool === 'warren' ? 'warren' : 'rabbit'}@${isDefault ? hostname().split('.')[0] : host}`
 }
 
 export function portOf(text: string): number {
@@ -84,7 +87,8 @@ export function portOf(text: string): number {
 }
 
 function variable(env: Environment, name: string): string | undefined {
-  return env[`WARREN_CLI_${name}`] || undefined
+  const variable = `WARREN_CLI_${name}`
+  return isServiceLink(variable, env) ? undefined : env[variable] || undefined
 }
 
 function readEnvironment(env: Environment): SavedTarget {

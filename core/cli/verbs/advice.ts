@@ -42,8 +42,8 @@ function nodeAdvice(nodes: readonly Item[]): Advice[] {
     urgent: true,
     text:
       resource === 'memory'
-        ? `${node} has too little memory, so publishers wait: consume or delete messages, or raise vm_memory_high_watermark`
-        : `${node} has too little disk, so publishers wait: free some, or lower disk_free_limit`,
+        ? `${node} has too little memory, so publishers wait: consume or delete messages, or raise the limit with set_vm_memory_high_watermark`
+        : `${node} has too little disk, so publishers wait: free some, or lower the limit with set_disk_free_limit`,
   }))
   const stopped = nodes
     .filter(({ running }) => running === false)

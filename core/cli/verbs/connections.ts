@@ -28,6 +28,7 @@ export const connectionColumns: Readonly<Record<string, Column>> = {
     'ssl_hash',
     'peer_cert_subject',
     'peer_cert_issuer',
+    'peer_cert_serial_number',
     'peer_cert_validity',
     'state',
     'channels',
@@ -49,6 +50,8 @@ export const connectionColumns: Readonly<Record<string, Column>> = {
   ),
 }
 
+const mqttColumns = { client_id: 'client_properties.client_id' }
+
 export const connectionVerbs: readonly Verb[] = [
   listVerb({
     name: 'list_connections',
@@ -68,6 +71,14 @@ export const connectionVerbs: readonly Verb[] = [
       'list_connections --search billing name user_provided_name',
     ],
   }),
+  protocolConnections('stomp', /STOMP/, ['session_id', 'conn_name'], {
+    session_id: 'session_id',
+    auth_login: 'user',
+    peer_addr: 'peer_host',
+    version: { reads: 'protocol', shown: (protocol) => String(protocol).split(' ').at(-1) },
+  }),
+  protocolConnections('mqtt', /^MQTT/, ['client_id', 'conn_name'], mqttColumns),
+  protocolConnections('web_mqtt', /^Web MQTT/, ['client_id', 'conn_name'], mqttColumns),
   listVerb({
     name: 'list_subscriptions',
     about: 'list the subscriptions of an MQTT or STOMP connection',
@@ -169,6 +180,26 @@ export const connectionVerbs: readonly Verb[] = [
     run: (call, user = '', why = '') => closeAll(call, why, (item) => item['user'] === user),
   },
 ]
+
+/** Makes a verb of one of RabbitMQ's plugins, such as `list_stomp_connections`. */
+function protocolConnections(
+  plugin: string,
+  protocol: RegExp,
+  usual: readonly string[],
+  columns: Readonly<Record<string, Column>>,
+): Verb {
+  const name = plugin.toUpperCase().replace('WEB_', 'Web ')
+  return listVerb({
+    name: `list_${plugin}_connections`,
+    about: `list the connections of ${name} clients`,
+    banner: () => `Listing ${name} connections ...`,
+    path: () => '/connections',
+    keep: (item) => protocol.test(String(item['protocol'])),
+    keepReads: ['protocol'],
+    columns: { ...columns, conn_name: 'name', connection_state: 'state', ...connectionColumns },
+    usual,
+  })
+}
 
 async function closeAll(
   call: Call,

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { decodeFile } from '../../../shared/definitions/file-text.ts'
 import type { Item } from '../client/api.ts'
 import { isItem, path } from '../client/api.ts'
+import { canAsk, confirmLoss } from '../confirm.ts'
 import { CliError, exitCodes, usageError } from '../errors.ts'
 import type { Report } from '../output/result.ts'
 import { pause } from '../pause.ts'
@@ -65,7 +66,7 @@ export const definitionVerbs: readonly Verb[] = [
         about:
           'also delete everything that is not in the file, including additional passwords of its users and limits of its vhosts; at a terminal, this asks first',
       },
-      yes: { about: 'do not ask before deleting' },
+      yes: { about: 'do not ask before deleting, or before a lower limit drops messages' },
       'plan-id': {
         value: 'ID',
         about: 'change nothing unless the plan is still the one with this id',
@@ -88,9 +89,13 @@ async function apply(call: Call, file?: string): Promise<Report> {
   const shown = [String(plan['text']).trimEnd(), ...warningsOf(plan)]
   if (has('plan')) return { text: [...shown, `Plan id: ${plan['id']}`].join('\n'), value: plan }
   const id = call.option('plan-id') ?? String(plan['id'])
-  const isConfirmed = has('yes') || call.option('plan-id') !== undefined
-  const asks = deleted > 0 && !isConfirmed && process.stdin.isTTY && process.stderr.isTTY
-  if (asks) await confirmDeletion(shown, deleted)
+  const dropped = Number(plan['messages_dropped'] ?? 0)
+  const losses = [
+    ...(deleted > 0 ? [`${deleted} to delete, queues with their messages.`] : []),
+    ...(dropped > 0 ? [`${dropped} messages are over new limits.`] : []),
+  ]
+  const asks = losses.length > 0 && call.option('plan-id') === undefined && canAsk(call)
+  if (asks) await confirmLoss(shown, losses.join(' '))
   await importFile(call, text, `${prune}plan_id=${encodeURIComponent(id)}&`)
   const done =
     add + change + deleted === 0 ? 'Nothing was changed.' : 'The broker has been changed.'
@@ -106,17 +111,6 @@ type Counts = Readonly<Partial<Record<string, number>>>
 
 function warningsOf({ warnings }: Item): string[] {
   return Array.isArray(warnings) ? warnings.map((each) => `Warning: ${each}`) : []
-}
-
-/** Throws unless the user agrees. */
-async function confirmDeletion(plan: readonly string[], count: number): Promise<void> {
-  const { createInterface } = await import('node:readline/promises')
-  process.stderr.write(`${plan.join('\n')}\n`)
-  const terminal = createInterface({ input: process.stdin, output: process.stderr })
-  const question = `${count} to delete, queues with their messages. Type 'delete' to go on: `
-  const answer = await terminal.question(question).catch(() => '')
-  terminal.close()
-  if (answer.trim() !== 'delete') throw new CliError('nothing was changed', exitCodes.failed)
 }
 
 /**

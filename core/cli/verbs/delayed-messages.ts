@@ -1,4 +1,4 @@
-// Messages that wait for their time: those that exchanges delay, and the delayed retries of queues.
+// Messages that wait for their time: those that exchanges delay, and those that queues do.
 
 import type { Item } from '../client/api.ts'
 import { isItem, path } from '../client/api.ts'
@@ -18,7 +18,7 @@ export const delayedMessageVerbs: readonly Verb[] = [
     about: 'list the messages that an exchange delays, or that a queue will get later',
     arguments: [{ name: 'name', about: 'of an exchange', choices: 'exchanges' }],
     options: {
-      queue: { about: 'it is a queue: list its delayed retries, and what exchanges keep for it' },
+      queue: { about: 'it is a queue: list what it delays, and what exchanges keep for it' },
       count: { value: 'number', about: 'how many messages, the next ones first (100)' },
       search: { value: 'text', about: 'only those with this text in body, ids or headers' },
     },
@@ -64,5 +64,9 @@ export const delayedMessageVerbs: readonly Verb[] = [
 
 function rowOf(item: Item): Item {
   const due = new Date(Number(item['due_at'])).toISOString()
-  return { ...item, due, delayed_by: item['delayed_by'] ?? '(retry)' }
+  return {
+    ...item,
+    due,
+    delayed_by: item['delayed_by'] ?? (item['delivery_count'] === 0 ? '(queue)' : '(retry)'),
+  }
 }

@@ -37,14 +37,19 @@ export async function check(call: Call, at: string, well: string): Promise<Repor
   }
 }
 
-/** Makes a verb such as `check_local_alarms`, which runs the health check `local-alarms`. */
-function checkVerb(name: string, about: string, banner: string, well: string): Verb {
+/** Makes a verb such as `check_local_alarms`, which by default runs the health check `local-alarms`. */
+function checkVerb(
+  name: string,
+  about: string,
+  banner: string,
+  well: string,
+  at = name.replace('check_', '').replaceAll('_', '-'),
+): Verb {
   return {
     name,
     about,
     banner: ({ node }) => banner.replace('NODE', node),
-    run: (call) =>
-      check(call, name.replace('check_', '').replaceAll('_', '-'), well.replace('NODE', call.node)),
+    run: (call) => check(call, at, well.replace('NODE', call.node)),
   }
 }
 
@@ -87,6 +92,56 @@ export const healthVerbs: readonly Verb[] = [
     'Checking if all vhosts are running on node NODE ...',
     'Node NODE reported all vhosts as running',
   ),
+  checkVerb(
+    'node_health_check',
+    'fail unless the node serves clients',
+    'Checking health of node NODE ...',
+    'Health check passed',
+    'is-in-service',
+  ),
+  ...['', '_with_data'].map((ending) =>
+    checkVerb(
+      `check_if_metadata_store_is_initialized${ending}`,
+      `fail unless the node has read what is declared${ending && ', and has a virtual host'}`,
+      'Checking if metadata store was initialized on node NODE ...',
+      'Metadata store on node NODE has completed its initialization',
+      `metadata-store/initialized${ending && '/with-data'}`,
+    ),
+  ),
+  checkVerb(
+    'has_reached_target_cluster_size',
+    'fail unless the cluster has as many nodes as it is meant to',
+    'Checking if the cluster of node NODE has reached its target size ...',
+    'The cluster has reached its target size',
+    'reached-target-cluster-size',
+  ),
+  {
+    name: 'check_for_quorum_queues_without_an_elected_leader',
+    about: 'fail if a quorum queue has no leader',
+    arguments: [{ name: 'pattern', about: 'for the names of the queues' }],
+    options: { 'across-all-vhosts': { about: 'in all virtual hosts' } },
+    banner: (_, pattern) => `Checking the leaders of quorum queues that match ${pattern} ...`,
+    run: (call, pattern = '') => {
+      const where = call.has('across-all-vhosts') ? '/all-vhosts' : path`/vhost/${call.vhost}`
+      const at = `quorum-queues-without-elected-leaders${where}${path`/pattern/${pattern}`}`
+      return check(call, at, 'All of these quorum queues have a leader')
+    },
+  },
+  {
+    name: 'check_if_any_deprecated_features_are_used',
+    about: 'fail if a feature that will go is in use',
+    banner: () => 'Checking if any deprecated features are used ...',
+    run: async ({ api }) => {
+      const used = (await api.list('/deprecated-features/used')).map(({ name }) => name)
+      if (used.length === 0)
+        return { text: 'Cluster reported no deprecated features in use', value: { result: 'ok' } }
+      return {
+        text: used.join('\n'),
+        value: { result: 'error', deprecated_features: used },
+        exitCode: exitCodes.unavailable,
+      }
+    },
+  },
   {
     name: 'check_port_listener',
     about: 'fail if the broker does not listen on a port',

@@ -29,8 +29,8 @@ export const longStatus: Verb = {
   },
 }
 
-function statusReport(overview: Item, node: Item, nodes: readonly Item[], vhosts: number): Report {
-  const value = {
+function statusOf(overview: Item, node: Item, nodes: readonly Item[], vhosts: number) {
+  return {
     rabbitmq_version: overview['rabbitmq_version'],
     product_name: overview['product_name'],
     product_version: overview['product_version'],
@@ -47,6 +47,7 @@ function statusReport(overview: Item, node: Item, nodes: readonly Item[], vhosts
     data_directory: node['db_dir'],
     config_files: texts(node['config_files']),
     log_files: texts(node['log_files']),
+    tags: overview['node_tags'] ?? {},
     active_plugins: texts(node['enabled_plugins']),
     is_under_maintenance: node['being_drained'] ?? false,
     totals: {
@@ -55,6 +56,10 @@ function statusReport(overview: Item, node: Item, nodes: readonly Item[], vhosts
       virtual_host_count: vhosts,
     },
   }
+}
+
+function statusReport(overview: Item, node: Item, nodes: readonly Item[], vhosts: number): Report {
+  const value = statusOf(overview, node, nodes, vhosts)
   const text = sections([
     [
       'Runtime',
@@ -73,6 +78,7 @@ function statusReport(overview: Item, node: Item, nodes: readonly Item[], vhosts
     ['Config files', value.config_files.map((file) => ` * ${file}`)],
     ['Log file(s)', value.log_files.map((file) => ` * ${file}`)],
     ['Alarms', value.alarms.map(alarmLine)],
+    ['Tags', Object.entries(value.tags).map(([key, tag]) => `${key}: ${tag}`)],
     [
       'Memory',
       [
@@ -176,14 +182,22 @@ function maintenanceOf({ running, being_drained: isDrained }: Item): string {
   return isDrained === true ? 'under maintenance' : 'not under maintenance'
 }
 
+function versionOf({ product_name, product_version, rabbitmq_version }: Item): Item {
+  return { rabbitmq_name: product_name, rabbitmq_version, product_version }
+}
+
+function versionText({ rabbitmq_name: name, product_version, rabbitmq_version }: Item): string {
+  const own = `${name} ${product_version}`
+  return name === 'RabbitMQ' ? own : `${own}, announced as RabbitMQ ${rabbitmq_version}`
+}
+
 function clusterReport(overview: Item, nodes: readonly Item[], flags: readonly Item[]): Report {
   const listeners = listenersOf(overview)
   const names = nodes.map(({ name }) => String(name))
   const running = nodes.filter((node) => node['running'] === true).map(({ name }) => String(name))
-  const version = {
-    rabbitmq_name: overview['product_name'],
-    rabbitmq_version: overview['rabbitmq_version'],
-  }
+  const versions = nodes
+    .filter((node) => node['running'] === true)
+    .map((node) => [String(node['name']), versionOf({ ...overview, ...node })] as const)
   const cores = nodes.flatMap(({ name, processors }) =>
     typeof processors === 'number' && running.includes(String(name))
       ? [[String(name), processors] as const]
@@ -200,7 +214,7 @@ function clusterReport(overview: Item, nodes: readonly Item[], flags: readonly I
     maintenance_status: Object.fromEntries(
       nodes.map((node) => [String(node['name']), maintenanceOf(node)]),
     ),
-    versions: Object.fromEntries(running.map((name) => [name, version])),
+    versions: Object.fromEntries(versions),
     alarms: alarmsOf(nodes),
     partitions: Object.fromEntries(
       nodes
@@ -223,10 +237,7 @@ function clusterReport(overview: Item, nodes: readonly Item[], flags: readonly I
     ['Cluster Tags', Object.entries(value.cluster_tags).map(([key, tag]) => `${key}: ${tag}`)],
     ['Disk Nodes', names],
     ['Running Nodes', running],
-    [
-      'Versions',
-      running.map((name) => `${name}: ${version.rabbitmq_name} ${version.rabbitmq_version}`),
-    ],
+    ['Versions', versions.map(([name, version]) => `${name}: ${versionText(version)}`)],
     ['CPU Cores', cores.map(([name, count]) => `Node: ${name}, available CPU cores: ${count}`)],
     [
       'Maintenance status',

@@ -4,8 +4,6 @@ import { CliError, exitCodes } from '../errors.ts'
 import type { Verb } from '../verb.ts'
 
 const stop = 'send the process SIGTERM (or Ctrl-C), and it writes everything to disk and ends'
-const setting = (key: string): string =>
-  `set ${key} in the configuration file and start the broker again`
 const everywhere =
   'every node has a replica of every queue, so `warren cluster join` and `warren cluster leave` add and remove replicas'
 const status = '`warren cluster status` shows which nodes lead, and how far the others lag'
@@ -27,13 +25,12 @@ const instead: Readonly<Record<string, string>> = {
   transfer_leadership: 'queues are led in groups, whose leaders `warren cluster rebalance` moves',
   metadata_store_status: status,
   coordinator_status: status,
+  sole_connection_status: status,
+  sole_connection_force_delete:
+    'a container id is free as soon as its connection is gone, and `warren close_connection NAME` ends that',
   add_super_stream: 'send PUT /api/stream/super-streams/VHOST/NAME to the HTTP API',
   delete_super_stream: 'send DELETE /api/stream/super-streams/VHOST/NAME to the HTTP API',
-  set_vm_memory_high_watermark: setting('vm_memory_high_watermark.relative'),
-  set_disk_free_limit: setting('disk_free_limit.absolute'),
-  set_log_level: setting('log.console.level'),
-  rotate_logs: 'the log goes to the standard output, and whoever keeps it rotates it',
-  log_tail: 'the log goes to the standard output of `warren start`',
+  log_tail: 'read the file or the output that `warren log_location` names',
   eval: 'it runs Erlang, and there is none here',
   environment: '`warren config show` prints every setting in effect',
 }

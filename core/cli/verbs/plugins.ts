@@ -1,8 +1,8 @@
 // The verbs of rabbitmq-plugins. Warren has no plugins, but much of what they add to RabbitMQ is built in.
 // Scripts that enable such a plugin succeed, unless a list of plugins keeps its ports closed. No broker has to run.
 
-import { portPlugins } from '../../config/plugins.ts'
-import { readRabbitSetup } from '../../config/rabbit-setup.ts'
+import { eventPlugin, portPlugins } from '../../node/config/plugins.ts'
+import { readRabbitSetup } from '../../node/config/rabbit-setup.ts'
 import { CliError, exitCodes } from '../errors.ts'
 import type { Options, Verb } from '../verb.ts'
 
@@ -11,15 +11,18 @@ const builtIn = [
   'rabbitmq_amqp1_0',
   'rabbitmq_consistent_hash_exchange',
   'rabbitmq_delayed_message_exchange',
+  eventPlugin,
   'rabbitmq_federation',
   'rabbitmq_federation_management',
   'rabbitmq_federation_prometheus',
+  'rabbitmq_jms_topic_exchange',
   'rabbitmq_management',
   'rabbitmq_management_agent',
   'rabbitmq_message_deduplication',
   'rabbitmq_mqtt',
   'rabbitmq_prometheus',
   'rabbitmq_random_exchange',
+  'rabbitmq_recent_history_exchange',
   'rabbitmq_shovel',
   'rabbitmq_shovel_management',
   'rabbitmq_shovel_prometheus',
@@ -96,14 +99,14 @@ export const pluginVerbs: readonly Verb[] = [
   },
 ]
 
-/** The plugins whose ports a list keeps closed, and where that list is. */
+/** The plugins that are off unless a list has them, and where that list is. */
 function readPluginList(): { readonly closed: readonly string[]; readonly origin?: string } {
   const problems: string[] = []
   const list = readRabbitSetup({ env: process.env, readsSystemFolder: true }, problems, []).plugins
   if (problems.length > 0) throw new CliError(problems.join('\n'), exitCodes.data)
-  if (list === undefined) return { closed: [] }
+  if (list === undefined) return { closed: [eventPlugin] }
   return {
-    closed: [...portPlugins.keys()].filter((name) => !list.names.has(name)),
+    closed: [...portPlugins.keys(), eventPlugin].filter((name) => !list.names.has(name)),
     origin: list.origin,
   }
 }
@@ -125,7 +128,9 @@ function requireEnabled(wanted: readonly string[]): void {
   const absent = names.filter((name) => closed.includes(name))
   if (absent.length > 0)
     throw new CliError(
-      `add ${absent.join(', ')} to ${origin}, and restart the broker`,
+      origin === undefined
+        ? 'set event_exchange.enabled = true, unless that is done, and restart the broker'
+        : `add ${absent.join(', ')} to ${origin}, and restart the broker`,
       exitCodes.unavailable,
     )
 }

@@ -2,9 +2,14 @@
 
 import type { Item } from '../client/api.ts'
 import { path } from '../client/api.ts'
-import { CliError, exitCodes } from '../errors.ts'
-import { pause } from '../pause.ts'
 import type { Argument, Call, Options, Result, Verb } from '../verb.ts'
+import {
+  followJob,
+  positiveOption,
+  rateOption,
+  searchOption,
+  showProgress,
+} from './job-progress.ts'
 import { awaitShovel } from './links.ts'
 import { numberFrom } from './number-argument.ts'
 import { itemsOf, numberAt } from './overview.ts'
@@ -13,15 +18,11 @@ import { sinceOption, startOf } from './streams.ts'
 const pageCountMax = 1000
 
 const queue: Argument = { name: 'queue', choices: 'queues' }
-const search = {
-  value: 'text',
-  about: 'only messages that have this text in the body, an id or a header',
-}
 const jobOptions: Options = {
   id: { value: 'id', many: true, about: 'only this message, as peek prints its id' },
-  search,
+  search: searchOption,
   count: { value: 'number', about: 'how many messages (all that are there now)' },
-  rate: { value: 'number', about: 'how many messages a second (as fast as possible)' },
+  rate: rateOption,
 }
 
 export const queueControlVerbs: readonly Verb[] = [
@@ -38,7 +39,7 @@ export const queueControlVerbs: readonly Verb[] = [
     ],
     options: {
       count: { value: 'number', about: 'how many messages (10; with --search, all matches)' },
-      search,
+      search: searchOption,
       since: { ...sinceOption, about: `in a stream, begin at ${sinceOption.about}` },
       properties: { about: 'also print their properties and headers' },
     },
@@ -111,25 +112,20 @@ export const queueControlVerbs: readonly Verb[] = [
         optional: true,
       },
     ],
-    options: { search },
+    options: { search: searchOption },
     examples: [
       'delete_messages orders.failed 0k3v9xq1b7c2dw-17',
       'delete_messages orders.failed --search test-customer',
     ],
     run: (call, name = '', ...named) =>
-      runJob(
-        call,
-        path`/queues/${call.vhost}/${name}/delete-messages`,
-        messagesNamed(named),
-        'deleted',
-      ),
+      runJob(call, path`/queues/${call.vhost}/${name}/delete-messages`, messagesNamed(named)),
   },
 ]
 
 async function peek(call: Call, name = '', from = ''): Promise<Result> {
   const search = call.option('search')
   const given = call.option('count') ?? (search === undefined ? '10' : undefined)
-  const count = given === undefined ? Number.POSITIVE_INFINITY : countOf(given)
+  const count = given === undefined ? Number.POSITIVE_INFINITY : numberFrom(1, given)
   const query = new URLSearchParams({
     ...startOf(call, from),
     ...(search !== undefined && { search }),
@@ -170,53 +166,17 @@ function messagesNamed(words: readonly string[]): object {
     : { positions: words.map((word) => numberFrom(0, word)) }
 }
 
-/** Replaces the last such line. Only a terminal gets it. */
-function showProgress({ quiet }: Call, line: string): void {
-  if (process.stderr.isTTY && !quiet) process.stderr.write(`\r${line}\x1b[K`)
-}
-
-/** Starts a job, and shows its progress in a terminal until it ends. `done` says what becomes of messages. */
-async function runJob(call: Call, at: string, body: object, done = 'moved'): Promise<Result> {
-  const [count, rate] = ['count', 'rate'].map((name) => {
-    const value = call.option(name)
-    return value === undefined ? undefined : countOf(value)
-  })
+/** Starts a job, and follows it until it ends. */
+async function runJob(call: Call, at: string, body: object): Promise<Result> {
+  const [count, rate] = [positiveOption(call, 'count'), positiveOption(call, 'rate')]
   const chosen = { search: call.option('search'), ids: call.has('id') ? call.all('id') : undefined }
-  // An older broker would ignore these and take all messages. It has no marks, so this request fails there.
+  // A broker of release 7c31f837 would ignore these and take all messages. It has no marks, so this request fails there.
   const { mark } =
     (chosen.search ?? chosen.ids) === undefined
       ? ({} as Item)
       : await call.api.item(at.replace(/[^/]+$/, 'mark'))
-  let job = (await call.api.post(at, { ...chosen, ...body, mark, count, rate })) as Item
-  const { action } = job
-  if (typeof job['shovel'] === 'string') {
-    await awaitShovel(call, job['shovel'])
-    job = { running: false, moved: job['messages'] }
-  }
-  while (job['running'] === true) {
-    showProgress(call, `${progressOf(job, done)}, ${numberAt(job, 'left')} left`)
-    await pause(200)
-    job = await call.api.item(at)
-  }
-  showProgress(call, '')
-  if (job['action'] !== action) {
-    const text = 'the job was interrupted, since the broker has restarted or changed its leader'
-    throw new CliError(text, exitCodes.tryLater)
-  }
-  const reasons = ((job['skipped_because'] ?? []) as Item[]).map(
-    ({ count, text }) => `\n${count} stay because ${text}`,
-  )
-  const text = progressOf(job, done) + reasons.join('')
-  if (job['stopped'] !== true) return { text, value: job }
-  return { text: `Stopped before its end: ${text}`, value: job, exitCode: exitCodes.tryLater }
-}
-
-function progressOf(job: Item, done: string): string {
-  const skipped = numberAt(job, 'skipped')
-  const moved = `${numberAt(job, 'moved')} messages ${done}`
-  return skipped === 0 ? moved : `${moved}, ${skipped} cannot be ${done} and stay`
-}
-
-function countOf(text: string): number {
-  return numberFrom(1, text)
+  const job = (await call.api.post(at, { ...chosen, ...body, mark, count, rate })) as Item
+  if (typeof job['shovel'] !== 'string') return followJob(call, at, job)
+  await awaitShovel(call, job['shovel'])
+  return followJob(call, at, { running: false, moved: job['messages'] })
 }

@@ -3,6 +3,7 @@
 import type { Item } from '../client/api.ts'
 import { isItem, path } from '../client/api.ts'
 import { usageError } from '../errors.ts'
+import { printable } from '../output/printable.ts'
 import type { Call, Verb } from '../verb.ts'
 import { parseJson } from './json-argument.ts'
 import { itemsOf } from './overview.ts'
@@ -75,7 +76,7 @@ export async function deleteAndWarn(
   name: string,
   remove: () => Promise<unknown>,
 ): Promise<void> {
-  // RabbitMQ and earlier versions do not know the request, and must still delete.
+  // RabbitMQ does not know the request, and must still delete.
   const { body } = await call.api.send(
     'GET',
     `${dependantsPath(call, kind, name)}?page=1&page_size=${namedMax}`,
@@ -124,9 +125,4 @@ function placeOf({ name, type }: Item): string {
   if (type === 'subscribers') return 'MQTT subscribers of QoS 0'
   if (type === 'requester') return 'a client that waits for a reply'
   return name === '' ? 'the default exchange' : `${type} '${name}'`
-}
-
-/** Names may have control characters, which must be none for the terminal. */
-function printable(line: string): string {
-  return line.replace(/\p{Cc}/gu, (character) => encodeURIComponent(character))
 }

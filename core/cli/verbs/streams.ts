@@ -1,11 +1,12 @@
-// What is in a stream, and how far its consumers have come.
+// What is in a stream, how far its consumers have come, and its replay.
 
-import { intervalMs } from '../../stream/offset-argument.ts'
+import { intervalMs } from '../../../shared/stream/interval.ts'
 import type { Item } from '../client/api.ts'
 import { path } from '../client/api.ts'
 import { CliError, exitCodes, usageError } from '../errors.ts'
 import { pause } from '../pause.ts'
 import type { Argument, Call, Option, Verb } from '../verb.ts'
+import { followJob, positiveOption, rateOption, searchOption } from './job-progress.ts'
 import type { MessageFeed } from './message-feed.ts'
 import { batch, idleMs } from './message-feed.ts'
 import { numberFrom } from './number-argument.ts'
@@ -82,6 +83,50 @@ export const streamVerbs: readonly Verb[] = [
       return { text: next === 0 ? `${text} ${atZero}` : text, value: body }
     },
   },
+  {
+    name: 'replay',
+    about: 'copy a part of a stream to a queue or an exchange',
+    arguments: [stream, { name: 'queue', choices: 'queues', optional: true }],
+    options: {
+      from: {
+        value: 'place',
+        about: `the first offset, or ${sinceOption.about} (the oldest message)`,
+      },
+      to: {
+        value: 'place',
+        about: 'the last offset or time, which is included (the newest message)',
+      },
+      exchange: { value: 'name', about: 'publish the messages there, in place of a queue' },
+      'routing-key': { value: 'key', about: 'with --exchange (each message keeps its own)' },
+      search: searchOption,
+      filter: {
+        value: 'value',
+        many: true,
+        about: 'only messages that have this in the header x-stream-filter-value',
+      },
+      rate: rateOption,
+    },
+    examples: [
+      'replay events billing --from 1200 --to 1500',
+      'replay events --exchange orders --from 2h --to 90m --rate 500',
+    ],
+    run: async (call, name = '', queue = '') => {
+      if ((queue === '') !== call.has('exchange'))
+        throw usageError('give either a queue or --exchange')
+      const at = `${pathOf(call, name)}/replay`
+      const job = await call.api.post(at, {
+        destination: queue || undefined,
+        exchange: call.option('exchange'),
+        routing_key: call.option('routing-key'),
+        from: boundOf(call.option('from')),
+        to: boundOf(call.option('to')),
+        search: call.option('search'),
+        filter: call.has('filter') ? call.all('filter') : undefined,
+        rate: positiveOption(call, 'rate'),
+      })
+      return followJob(call, at, job as Item)
+    },
+  },
 ]
 
 const atZero =
@@ -121,8 +166,19 @@ export function startOf({ option }: Call, position: string): Record<string, stri
   const time = option('since')
   if (time === undefined) return { from: position || '0' }
   if (position !== '') throw usageError('give either an offset or --since')
-  const ms = intervalMs(time)
-  return { since: ms === undefined ? time : String(Math.max(0, Date.now() - ms)) }
+  return { since: String(timeAgo(time) ?? time) }
+}
+
+/** An offset or a time is passed on as it is. */
+function boundOf(place: string | undefined): string | undefined {
+  const time = place === undefined ? undefined : timeAgo(place)
+  return time === undefined ? place : new Date(time).toISOString()
+}
+
+/** In milliseconds since 1970; undefined if the text is no interval. */
+function timeAgo(interval: string): number | undefined {
+  const ms = intervalMs(interval)
+  return ms === undefined ? undefined : Math.max(0, Date.now() - ms)
 }
 
 async function offsetAt(call: Call, name: string, offset: string, span: Item): Promise<number> {

@@ -1,7 +1,9 @@
 // Users: names, passwords, tags and limits.
 
+import { randomBytes } from 'node:crypto'
 import { basicAuthDisabled } from '../../../shared/basic-auth.ts'
 import { userLimitNames } from '../../../shared/topology/limit-names.ts'
+import { hashPassword, isHashingAlgorithm } from '../../../shared/topology/passwords.ts'
 import type { Answer, Api, Item } from '../client/api.ts'
 import { isItem, path, RefusedError } from '../client/api.ts'
 import { CliError, exitCodes } from '../errors.ts'
@@ -15,6 +17,7 @@ const password: Argument = {
   optional: true,
   about: 'without it, the first line of the standard input',
 }
+const algorithmNames = 'sha256, sha512, md5 or pbkdf2_sha256'
 const expires = { value: 'time', about: 'when the password expires, such as 2030-01-31T12:00Z' }
 /** Somebody else may add the user while the password is typed. */
 const onlyNew = { 'if-none-match': '*' }
@@ -134,7 +137,13 @@ export const userVerbs: readonly Verb[] = [
     examples: ['set_user_tags alice administrator'],
     banner: (_, name, ...its) => `Setting tags for user "${name}" to [${its.join(', ')}] ...`,
     run: async ({ api }, name = '', ...its) => {
-      const { password_hash, hashing_algorithm } = await existing(api, name)
+      const { has_password, password_hash, hashing_algorithm } = await existing(api, name)
+      // RabbitMQ 4.4 hides the hash, and a PUT without it would clear the password.
+      if (has_password === true && password_hash === undefined)
+        throw new CliError(
+          'this broker changes tags only with its own tools',
+          exitCodes.unavailable,
+        )
       await api.put(path`/users/${name}`, {
         password_hash,
         hashing_algorithm,
@@ -166,10 +175,19 @@ export const userVerbs: readonly Verb[] = [
   {
     name: 'hash_password',
     about: 'print the hash of a password, as definitions have it',
-    arguments: [{ name: 'password' }],
+    arguments: [password],
+    options: {
+      'hashing-algorithm': {
+        value: 'name',
+        about: `${algorithmNames}, in place of the broker's; then no broker is asked`,
+      },
+    },
     banner: () => 'Will hash the password',
-    run: async ({ api }, secret = '') => {
-      const { ok } = await api.item(path`/auth/hash_password/${secret}`)
+    run: async (call, given) => {
+      const secret = given ?? (await readPassword())
+      const name = call.option('hashing-algorithm')
+      if (name !== undefined) return hashLocally(secret, name)
+      const { ok } = (await call.api.post('/auth/hash_password', { password: secret })) as Item
       return String(ok)
     },
   },
@@ -242,4 +260,13 @@ async function readPassword(): Promise<string> {
   const line = await readLine()
   if (line !== undefined) return line
   throw new CliError('Password is not provided via argument or stdin', exitCodes.data)
+}
+
+function hashLocally(secret: string, name: string): string {
+  const short = name.toLowerCase().replace('sha-', 'sha').replace('-', '_')
+  const algorithm = `rabbit_password_hashing_${short}`
+  if (!isHashingAlgorithm(algorithm))
+    throw new CliError(`the hashing algorithm must be ${algorithmNames}`, exitCodes.usage)
+  if (secret === '') throw new CliError('the password may not be empty', exitCodes.usage)
+  return hashPassword(secret, algorithm, randomBytes)
 }

@@ -1,6 +1,7 @@
 // Virtual hosts, their limits, and tracing.
 
 import { vhostLimitNames } from '../../../shared/topology/limit-names.ts'
+import type { Api, Item } from '../client/api.ts'
 import { path } from '../client/api.ts'
 import type { Argument, Options, Verb } from '../verb.ts'
 import { limitsVerb, listLimits, parseLimits } from './limits.ts'
@@ -53,12 +54,31 @@ export const vhostVerbs: readonly Verb[] = [
     arguments: [vhostArgument],
     options: metadata,
     banner: (_, vhost) => `Updating metadata of vhost "${vhost}" ...`,
-    run: async ({ api, option }, vhost = '') => {
-      await api.item(path`/vhosts/${vhost}`)
-      await api.put(path`/vhosts/${vhost}`, metadataOf(option))
-      return undefined
-    },
+    run: ({ api, option }, vhost = '') => changeVhost(api, vhost, metadataOf(option)),
   },
+  {
+    name: 'set_vhost_tags',
+    about: 'replace the tags of a virtual host',
+    arguments: [vhostArgument, { name: 'tag', optional: true, many: true }],
+    banner: (_, vhost, ...tags) =>
+      `Setting tags for virtual host "${vhost}" to [${tags.join(', ')}] ...`,
+    run: ({ api }, vhost = '', ...tags) => changeVhost(api, vhost, { tags }),
+  },
+  ...[true, false].map(
+    (isProtected): Verb => ({
+      name: `${isProtected ? 'enable' : 'disable'}_vhost_deletion_protection`,
+      about: isProtected
+        ? 'let nobody delete a virtual host'
+        : 'let a virtual host be deleted again',
+      arguments: [vhostArgument],
+      banner: (_, vhost) =>
+        `${isProtected ? 'Enabling' : 'Disabling'} deletion protection for virtual host "${vhost}" ...`,
+      run: async ({ api }, vhost = '') => {
+        await api[isProtected ? 'post' : 'delete'](path`/vhosts/${vhost}/deletion/protection`)
+        return undefined
+      },
+    }),
+  ),
   {
     name: 'delete_vhost',
     about: 'delete a virtual host with all that is in it',
@@ -112,17 +132,21 @@ export const vhostVerbs: readonly Verb[] = [
       banner: ({ vhost }) =>
         `${tracing ? 'Starting' : 'Stopping'} tracing for vhost "${vhost}" ...`,
       run: async ({ api, vhost }) => {
-        // The broker clears what is left out.
-        const { description, tags } = await api.item(path`/vhosts/${vhost}`)
-        await api.put(path`/vhosts/${vhost}`, { description, tags, tracing })
+        await changeVhost(api, vhost, { tracing })
         return `Trace ${tracing ? 'enabled' : 'disabled'} for vhost ${vhost}`
       },
     }),
   ),
 ]
 
-function metadataOf(option: (name: string) => string | undefined): object {
-  // JSON leaves out undefined fields, and the broker does not change what is left out.
+/** A PUT clears the description and the tags unless it names them. */
+async function changeVhost(api: Api, vhost: string, changes: Item): Promise<undefined> {
+  const before = await api.item(path`/vhosts/${vhost}`)
+  const { description = before['description'], tags = before['tags'] } = changes
+  await api.put(path`/vhosts/${vhost}`, { ...changes, description, tags })
+}
+
+function metadataOf(option: (name: string) => string | undefined): Item {
   return {
     description: option('description'),
     tags: option('tags'),

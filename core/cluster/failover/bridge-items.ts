@@ -1,10 +1,10 @@
 // Cuts the bytes of a bridge (shared/bus/bridge-wire.ts) into whole items, and puts items together again. Only
 // whole items are passed on, so that the other end can be replaced at any moment.
 
-import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
-import { BridgeItem, entryAt, repeatAt } from '../../shared/bus/bridge-wire.ts'
-import { pack, unpack } from '../../shared/bus/control.ts'
-import { controlHeaderWords, Record } from '../../shared/bus/wire.ts'
+import type { BridgeMeta } from '../../../shared/bus/bridge-wire.ts'
+import { BridgeItem, entryAt, repeatAt } from '../../../shared/bus/bridge-wire.ts'
+import { pack, unpack } from '../../../shared/bus/control.ts'
+import { controlHeaderWords, Record } from '../../../shared/bus/wire.ts'
 
 export interface ItemEvents {
   /** A record with the bytes of its entry. It may be changed in place, and kept. */

@@ -1,10 +1,10 @@
 // The part of a gateway's journal for the shards that have one leader. While that leader is being replaced, it holds
 // what the gateway sends to them, so that the other groups are served meanwhile.
 
-import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
-import type { ControlOp } from '../../shared/bus/control.ts'
-import { unpack } from '../../shared/bus/control.ts'
-import { Record } from '../../shared/bus/wire.ts'
+import type { BridgeMeta } from '../../../shared/bus/bridge-wire.ts'
+import type { ControlOp } from '../../../shared/bus/control.ts'
+import { unpack } from '../../../shared/bus/control.ts'
+import { Record } from '../../../shared/bus/wire.ts'
 import { ItemReader, ItemWriter } from './bridge-items.ts'
 import { ReplicaWait } from './replica-wait.ts'
 import type { JournalParts } from './shard-journal.ts'
@@ -13,12 +13,9 @@ import type { Succession } from './succession.ts'
 import { areClientIdsInDoubt } from './succession.ts'
 
 export interface GroupParts
-  extends Pick<
-    JournalParts,
-    'toGateway' | 'close' | 'onLastConsumerEnded' | 'mayDefer' | 'withLocalPlace'
-  > {
+  extends Pick<JournalParts, 'toGateway' | 'close' | 'onLastConsumerEnded' | 'withLocalPlace'> {
   readonly shards: readonly number[]
-  /** Whether a new leader waits for this gateway (see core/requests/takeover.ts). */
+  /** Whether a new leader waits for this gateway (see core/shard/requests/takeover.ts). */
   readonly isAwaited: boolean
   readonly onAlarms: () => void
   /** Has to lead to a call of `proceed`. */
@@ -43,7 +40,7 @@ export class GroupJournal {
   private steps: ((shard: ShardJournal) => void)[] = []
   private isServing = false
   private isNew = true
-  /** That of the leader, unless it is of an older version, which does not say. */
+  /** That of the leader; undefined before the first link. */
   private succession: Succession | undefined
   /** That of the last link before this one on which all client ids were checked. */
   private checkedOn: Succession | undefined
@@ -56,7 +53,6 @@ export class GroupJournal {
       toGateway: parts.toGateway,
       withLocalPlace: parts.withLocalPlace,
       onLastConsumerEnded: parts.onLastConsumerEnded,
-      mayDefer: parts.mayDefer,
       replica: this.replica,
       isServing: () => this.isServing,
       localPath: (path) => this.localPath(path),
@@ -117,7 +113,7 @@ export class GroupJournal {
    * Begins to restore all sessions on a leader that knows none. Returns the reader for what it sends. `localPath`
    * turns a path of that leader into one of this node.
    */
-  attach(localPath: (path: string) => string, succession?: Succession): ItemReader {
+  attach(localPath: (path: string) => string, succession: Succession): ItemReader {
     const { shards, replica, parts } = this
     const isNew = this.isNew || !parts.isAwaited
     this.localPath = localPath
@@ -150,13 +146,12 @@ export class GroupJournal {
     })
   }
 
-  private closeIncomplete(next: Succession | undefined): void {
+  private closeIncomplete(next: Succession): void {
     const stepsUnfinished = this.steps.length + (this.isWaiting ? 1 : 0)
     // The first of the three steps checks the client ids.
     if (stepsUnfinished < 3) this.checkedOn = this.succession
     const last = this.checkedOn
-    const areIdsInDoubt =
-      last !== undefined && next !== undefined && areClientIdsInDoubt(last, next)
+    const areIdsInDoubt = last !== undefined && areClientIdsInDoubt(last, next)
     for (const shard of this.shards.values()) shard.closeIncomplete(areIdsInDoubt)
   }
 
@@ -164,13 +159,10 @@ export class GroupJournal {
    * Decides which deliveries are kept. A position names the same message only for a leader and its direct successor.
    * An MQTT session cannot tell the others from those that are kept, so it keeps all of them or none.
    */
-  private sortDeliveries(succession: Succession | undefined): void {
+  private sortDeliveries(succession: Succession): void {
     const shards = [...this.shards.values()]
     const [first] = shards as [ShardJournal]
-    const isNext =
-      succession !== undefined &&
-      succession.previous === this.succession?.epoch &&
-      !this.isRestoring
+    const isNext = succession.previous === this.succession?.epoch && !this.isRestoring
     const isInOrder =
       isNext && succession.stoppedCleanly && shards.every(({ isStored }) => isStored)
     const incomplete = new Set(shards.flatMap((shard) => shard.forgetUnkept()))
@@ -179,8 +171,7 @@ export class GroupJournal {
     const [seamless, interrupted]: [number[], number[]] = [[], []]
     for (const [connection, { op }] of first.open.connections) {
       const isMqtt = op.clientId !== undefined
-      const isInTime = op.grant?.kind !== 'backend' || succession?.resumesAtOnce === true
-      const keeps = isInTime && (isMqtt ? isInOrder && !incomplete.has(connection) : isNext)
+      const keeps = isMqtt ? isInOrder && !incomplete.has(connection) : isNext
       if (!keeps) for (const shard of shards) shard.forgetDeliveries(connection)
       if (isMqtt) (keeps ? seamless : interrupted).push(connection)
     }

@@ -1,11 +1,11 @@
 // What a gateway has open on one shard of the leader: connections, their channels and consumers, the
 // subscriptions that its MQTT clients of QoS 0 share, and those of the stream protocol.
 
-import type { ControlOp, OpOf } from '../../shared/bus/control.ts'
-import type { Replies } from '../../shared/bus/replies.ts'
-import { wallNow } from '../../shared/bus/wall-clock.ts'
-import { TextMap } from '../../shared/text-map.ts'
-import { CountsByName } from '../state/open-counts.ts'
+import type { ControlOp, OpOf } from '../../../shared/bus/control.ts'
+import type { Replies } from '../../../shared/bus/replies.ts'
+import { wallNow } from '../../../shared/bus/wall-clock.ts'
+import { TextMap } from '../../../shared/text-map.ts'
+import { CountsByName } from '../../shard/state/open-counts.ts'
 import { nobody, UnsettledDeliveries } from './unsettled-deliveries.ts'
 
 export interface OpenConnection {
@@ -22,8 +22,6 @@ export interface OpenConnection {
   isPaused: boolean
   /** The shard of this leader does not know it yet, since it has had no use for that shard. */
   isDeferred: boolean
-  /** It has asked for an auto-delete queue that is not exclusive. */
-  declaresAutoDelete: boolean
 }
 
 /** A new leader counts from the beginning. So each `base` says what was counted before it. */
@@ -157,12 +155,10 @@ export class OpenSessions {
   }
 
   /** Notes what must not wait for the answer to an op, such as a consumer whose credit may follow at once. */
-  onSent(op: ControlOp, sender: OpenConnection | undefined): void {
+  onSent(op: ControlOp): void {
     if (op.op === 'consume') this.addConsumer(op)
     else if (op.op === 'txCommit' || op.op === 'txRollback')
       this.channels.get(op.channel)?.uncommitted.splice(0)
-    else if (op.op === 'queueDeclare' && op.autoDelete && !op.exclusive && sender !== undefined)
-      sender.declaresAutoDelete = true
   }
 
   private addConsumer(op: OpOf<'consume'>): void {
@@ -225,7 +221,6 @@ export class OpenSessions {
       isAsked: false,
       isPaused: false,
       isDeferred: false,
-      declaresAutoDelete: false,
     })
   }
 
@@ -344,6 +339,7 @@ const changes: ReadonlySet<ControlOp['op']> = new Set([
   'exchangeBind',
   'exchangeUnbind',
   'queueDeclare',
+  'queueAlter',
   'queueDelete',
   'queueBind',
   'queueUnbind',

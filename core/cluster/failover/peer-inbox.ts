@@ -1,10 +1,10 @@
 // What a shard has got from a shard of another leader, until it has answered (see peer-journal.ts). Requests and
 // questions get new numbers here, since the next leader begins to count again.
 
-import { pack } from '../../shared/bus/control.ts'
-import { Judged, Record } from '../../shared/bus/wire.ts'
-import { monotonicNow, stampOf } from '../../shared/clock.ts'
-import type { PeerOp } from '../state/shard-requests.ts'
+import { pack } from '../../../shared/bus/control.ts'
+import { Judged, Record } from '../../../shared/bus/wire.ts'
+import { monotonicNow, stampOf } from '../../../shared/clock.ts'
+import type { PeerOp } from '../../shard/state/shard-requests.ts'
 import type { ItemWriter } from './bridge-items.ts'
 import { recordOf, wordOf } from './bridge-items.ts'
 

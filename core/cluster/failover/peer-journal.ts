@@ -3,11 +3,11 @@
 //
 // The registry begins each link with all that the other shard may lack, so that one need not have seen every change.
 
-import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
-import { pack, unpack } from '../../shared/bus/control.ts'
-import { Record } from '../../shared/bus/wire.ts'
-import { registryShard } from '../../shared/placement.ts'
-import type { PeerOp } from '../state/shard-requests.ts'
+import type { BridgeMeta } from '../../../shared/bus/bridge-wire.ts'
+import { unpack } from '../../../shared/bus/control.ts'
+import { Record } from '../../../shared/bus/wire.ts'
+import { registryShard } from '../../../shared/placement.ts'
+import type { PeerOp } from '../../shard/state/shard-requests.ts'
 import { ItemReader, ItemWriter } from './bridge-items.ts'
 import { PeerInbox } from './peer-inbox.ts'
 import { PeerOutbox } from './peer-outbox.ts'
@@ -63,16 +63,12 @@ export class PeerJournal {
     return !this.isAttached || (this.isPeerHolding && this.inbox.isEmpty)
   }
 
-  /**
-   * There is a new link, and the last one was detached. Returns the reader for what it brings. A peer of an older
-   * version does not ask for the topology, and expects all of it.
-   */
-  attach(peerAsksForTopology = true): ItemReader {
+  /** There is a new link, and the last one was detached. Returns the reader for what it brings. */
+  attach(): ItemReader {
     this.isAttached = true
     if (this.isLeaving) this.leave()
     if (this.isPeerRegistry) this.askForTopology()
     else if (!this.isRegistry) this.open()
-    else if (!peerAsksForTopology) this.onTopologyRequest(pack({ peer: 'describeTopology' }))
     return new ItemReader({
       onRecord: (_, type, record) => {
         if (type === Record.forwarded || type === Record.judged) this.outbox.onAnswer(type, record)

@@ -1,9 +1,9 @@
 // What a shard has sent to a shard of another leader, until it is answered (see peer-journal.ts).
 
-import { pack } from '../../shared/bus/control.ts'
-import { EntryFlag, Judged, Record } from '../../shared/bus/wire.ts'
-import { channelRefusal } from '../../shared/errors.ts'
-import type { PeerOp, PeerReply } from '../state/shard-requests.ts'
+import { pack } from '../../../shared/bus/control.ts'
+import { EntryFlag, Judged, Record } from '../../../shared/bus/wire.ts'
+import { channelRefusal } from '../../../shared/errors.ts'
+import type { PeerOp, PeerReply } from '../../shard/state/shard-requests.ts'
 import type { ItemWriter } from './bridge-items.ts'
 import { recordOf, wordOf } from './bridge-items.ts'
 

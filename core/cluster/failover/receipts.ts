@@ -3,7 +3,7 @@
 // change removes it, so the last receipts of a gateway that has stopped remain.
 
 import { randomBytes } from 'node:crypto'
-import type { ControlOp, OpOf } from '../../shared/bus/control.ts'
+import type { ControlOp, OpOf } from '../../../shared/bus/control.ts'
 
 type RowChange = OpOf<'keyValueWrite' | 'keyValueTake'>
 

@@ -2,8 +2,8 @@
 // whatever tells it how far a stream goes is held here. The leader is asked for its position in the feed, and
 // what was held before that question is passed on when the replica has reached the answer.
 
-import type { BlockId } from '../store/format/feed-record.ts'
-import { isBefore } from '../store/format/feed-record.ts'
+import type { BlockId } from '../../store/format/feed-record.ts'
+import { isBefore } from '../../store/format/feed-record.ts'
 import type { OpenConnection } from './open-sessions.ts'
 
 export interface Held {

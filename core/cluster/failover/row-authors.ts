@@ -2,7 +2,7 @@
 // another node. Its rows would undo that: a retained will, for example, would replace what the client has published
 // since. So they are left out, as if its node had died.
 
-import type { OpOf } from '../../shared/bus/control.ts'
+import type { OpOf } from '../../../shared/bus/control.ts'
 import type { OpenConnection } from './open-sessions.ts'
 
 type Write = OpOf<'keyValueWrite'>

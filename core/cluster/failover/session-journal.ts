@@ -1,17 +1,17 @@
 // Stands between a gateway and the shards of whichever nodes lead. To the gateway, a takeover is only a pause.
 
 import { randomBytes } from 'node:crypto'
-import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
-import type { ThreadReport } from '../../shared/bus/mail.ts'
-import { connectionRefusal } from '../../shared/errors.ts'
+import type { BridgeMeta } from '../../../shared/bus/bridge-wire.ts'
+import type { ThreadReport } from '../../../shared/bus/mail.ts'
+import { connectionRefusal } from '../../../shared/errors.ts'
 import {
   groupOfShard,
   placeQueue,
   registryGroup,
   registryShard,
   shardsOfGroup,
-} from '../../shared/placement.ts'
-import { generatedName } from '../topology/names.ts'
+} from '../../../shared/placement.ts'
+import { generatedName, namePrefixOf } from '../../model/topology/names.ts'
 import { ItemReader, ItemWriter } from './bridge-items.ts'
 import { GroupJournal } from './group-journal.ts'
 import type { Declaration } from './shard-journal.ts'
@@ -45,9 +45,6 @@ export class SessionJournal {
         withLocalPlace: (op, vhost) => this.withLocalPlace(op, vhost, plan),
         onLastConsumerEnded: (connection, queue) =>
           onRegistry()?.forgetIfAutoDelete(connection, queue),
-        // A shard takes an auto-delete queue without consumers for abandoned if it does not know who has declared it.
-        mayDefer: (connection) =>
-          onRegistry()?.connections.get(connection)?.declaresAutoDelete === false,
         onAlarms: () => this.tellAlarms(),
         onProgress: () => this.proceed(),
       })
@@ -81,7 +78,7 @@ export class SessionJournal {
     if (op.queue !== '') return { ...op, localShards }
     // If the name gives the shard, the messages of other nodes find the queue without a detour.
     for (;;) {
-      const serverName = generatedName('amq.gen', randomBytes)
+      const serverName = generatedName(namePrefixOf(op.arguments), randomBytes)
       if (localShards.includes(placeQueue(vhost, serverName, plan.shards)))
         return { ...op, serverName }
     }

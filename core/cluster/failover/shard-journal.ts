@@ -1,16 +1,22 @@
 // Follows all that a gateway and one shard of the leader say to each other, so that it can bring the shard of
 // the next leader to the same point: it opens again what was open, and repeats what was not answered.
 
-import { repeatAt } from '../../shared/bus/bridge-wire.ts'
-import type { ControlOp, ShardEvent } from '../../shared/bus/control.ts'
-import { pack, unpack } from '../../shared/bus/control.ts'
-import type { Replies } from '../../shared/bus/replies.ts'
-import { deliverEntryAt, deliverWords, EntryFlag, Record } from '../../shared/bus/wire.ts'
-import { unpooledCopy } from '../../shared/bytes/buffer-pool.ts'
-import { joinWords } from '../../shared/bytes/words.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import { connectionRefusal, explanationOf } from '../../shared/errors.ts'
-import { registryShard } from '../../shared/placement.ts'
+import { repeatAt } from '../../../shared/bus/bridge-wire.ts'
+import type { ControlOp, ShardEvent } from '../../../shared/bus/control.ts'
+import { pack, unpack } from '../../../shared/bus/control.ts'
+import type { Replies } from '../../../shared/bus/replies.ts'
+import {
+  deliverEntryAt,
+  deliverWords,
+  EntryFlag,
+  LinkFlag,
+  Record,
+} from '../../../shared/bus/wire.ts'
+import { unpooledCopy } from '../../../shared/bytes/buffer-pool.ts'
+import { joinWords } from '../../../shared/bytes/words.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { connectionRefusal, explanationOf } from '../../../shared/errors.ts'
+import { registryShard } from '../../../shared/placement.ts'
 import type { ItemWriter } from './bridge-items.ts'
 import { addToWord, recordOf, wordOf } from './bridge-items.ts'
 import type { OpenChannel, OpenConnection, OpenConsumer } from './open-sessions.ts'
@@ -31,8 +37,6 @@ export interface JournalParts extends Pick<StreamJournalParts, 'replica' | 'loca
   /** The connection cannot go on with the new leader. */
   readonly close: (connection: number, reason: string) => void
   readonly onLastConsumerEnded: (connection: number, queue: string) => void
-  /** Whether shards that the connection does not use can do without it in a takeover. */
-  readonly mayDefer: (connection: number) => boolean
   /** Adds what the registry needs to put a new queue on this node. */
   readonly withLocalPlace: (op: Declaration, vhost: string) => Declaration
 }
@@ -57,8 +61,8 @@ export class ShardJournal {
   private readonly awaited: Set<number> = new Set()
   /** What is to be done with the answers to some of them. */
   private readonly answerTakers: Map<number, (reply: object) => void> = new Map()
-  /** The unanswered request for a client id, by the number of its connection. */
-  private readonly clientIdRequests: Map<number, number> = new Map()
+  /** The connections that wait for their client ids. */
+  private readonly clientIdRequests: Set<number> = new Set()
   /** Until their numbers are used again. The queues that such a connection would delete may be in use by its successor. */
   private readonly cutOffConnections: Set<number> = new Set()
   private nextRequest = firstOwnRequest
@@ -143,10 +147,9 @@ export class ShardJournal {
   onGatewayRequest(request: number, payload: Buffer): void {
     const given = unpack<ControlOp>(payload)
     const op = this.resumable(given)
-    const sender = this.open.connectionOf(op)
-    this.openIfDeferred(sender)
-    this.open.onSent(op, sender)
-    if (op.op === 'takeClientId') this.clientIdRequests.set(op.connection, request)
+    this.openIfDeferred(this.open.connectionOf(op))
+    this.open.onSent(op)
+    if (op.op === 'takeClientId') this.clientIdRequests.add(op.connection)
     if (request === 0) this.open.apply(op, {})
     else this.requests.set(request, op)
     if (op.op === 'openConnection') this.cutOffConnections.delete(op.connection)
@@ -194,7 +197,8 @@ export class ShardJournal {
       const consumer = consumers.get(slot)
       if (consumer === undefined) return
       consumer.count = addToWord(record, 2, consumer.countBase)
-      if (consumer.credit !== undefined) consumer.credit.flags = 0
+      const isAnswer = (wordOf(record, 5) & (LinkFlag.active | LinkFlag.inactive)) === 0
+      if (consumer.credit !== undefined && isAnswer) consumer.credit.flags = 0
     } else if (type === Record.streamAdvanced) {
       // The record is a part of a large chunk, which must not be kept for its sake.
       const copy = Buffer.from(record)
@@ -220,24 +224,13 @@ export class ShardJournal {
     const op = this.requests.get(request)
     this.requests.delete(request)
     this.receipts.onAnswer(op, reply)
-    this.endClientIdRequest(op)
+    if (op?.op === 'takeClientId') this.clientIdRequests.delete(op.connection)
     if (op !== undefined && error === undefined) this.open.apply(op, reply)
     else if (op?.op === 'consume') this.open.removeConsumer(op.consumer)
     const answer = (bytes: Uint8Array): void =>
       this.parts.toGateway.control(this.shard, Record.reply, request, bytes)
     if (op === undefined || error !== undefined || !leadsToFiles(op)) answer(payload)
     else this.streams.holdReply(op, unpack(payload), (local) => answer(pack(local)))
-  }
-
-  /**
-   * A leader of an older version does not answer a connection that is closed while it waits for its client id. If the
-   * request were repeated, the next connection with that number would take the id.
-   */
-  private endClientIdRequest(answered: ControlOp | undefined): void {
-    if (answered?.op === 'takeClientId') this.clientIdRequests.delete(answered.connection)
-    if (answered?.op !== 'closeConnection') return
-    const request = this.clientIdRequests.get(answered.connection)
-    if (request !== undefined) this.onShardReply(request, pack({ taken: false }))
   }
 
   onShardEvent(payload: Buffer): void {
@@ -249,7 +242,11 @@ export class ShardJournal {
     const connection = 'connection' in event && this.open.connections.get(event.connection)
     if (event.event === 'consumerCancelled') this.open.removeConsumer(event.consumer, true)
     else if (event.event === 'channelError' && channel !== undefined) channel.hasFailed = true
-    else if (event.event === 'publishRefused' && event.sequence !== -1) {
+    else if (event.event === 'deliveriesReleased' && channel !== undefined) {
+      const deliveries = event.deliveries.map((id) => (id + channel.deliveryBase) | 0)
+      for (const id of deliveries) channel.deliveries.settle(id)
+      event = { ...event, deliveries }
+    } else if ('sequence' in event && event.sequence !== -1) {
       event = { ...event, sequence: (event.sequence + (channel?.confirmedBase ?? 0)) >>> 0 }
     } else if (event.event === 'permissionsAsked' && connection) connection.isAsked = true
     else if (event.event === 'connectionPaused' && connection) connection.isPaused = event.isPaused
@@ -342,7 +339,7 @@ export class ShardJournal {
     this.awaited.add(this.ask(connection, op))
   }
 
-  /** The third step. It ends when all gateways have got so far (core/requests/takeover.ts). */
+  /** The third step. It ends when all gateways have got so far (core/shard/requests/takeover.ts). */
   restoreConsumers(isNew: boolean): void {
     const { channels, consumers, subscriptions } = this.open
     this.restoreChannelsInUse()
@@ -383,9 +380,9 @@ export class ShardJournal {
    * takeover would grow with the product of connections and shards.
    */
   private restoreChannelsInUse(): void {
-    for (const [slot, connection] of this.open.connections) {
+    for (const connection of this.open.connections.values()) {
       if (!connection.isDeferred) this.restoreChannels(connection)
-      else if (usesShard(connection) || !this.parts.mayDefer(slot)) this.openIfDeferred(connection)
+      else if (usesShard(connection)) this.openIfDeferred(connection)
     }
     for (const op of this.requests.values()) this.openIfDeferred(this.open.connectionOf(op))
   }
@@ -494,7 +491,7 @@ function whyIncomplete({ isAsked, channels }: OpenConnection): string | undefine
 function countDelivery(consumer: OpenConsumer, record: Buffer): void {
   const { channel, op, reply } = consumer
   consumer.count = (consumer.count + 1) | 0
-  // A leader of an older version sends no positions.
+  // Only the deliveries that can be kept, and those of streams, have a position.
   const hasPosition = wordOf(record, 0) >>> 8 > deliverWords
   const position = hasPosition
     ? joinWords(wordOf(record, deliverWords), wordOf(record, deliverWords + 1))

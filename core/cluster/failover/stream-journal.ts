@@ -1,8 +1,8 @@
 // The part of a shard's journal for subscriptions of the stream protocol. Their gateway reads the files itself,
 // so it is told the folders of this node, and no more of a stream than this node has (see ReplicaWait).
 
-import type { ControlOp, OpOf, ShardEvent } from '../../shared/bus/control.ts'
-import type { Replies } from '../../shared/bus/replies.ts'
+import type { ControlOp, OpOf, ShardEvent } from '../../../shared/bus/control.ts'
+import type { Replies } from '../../../shared/bus/replies.ts'
 import type { OpenSessions, StreamSubscription } from './open-sessions.ts'
 import type { ReplicaWait } from './replica-wait.ts'
 

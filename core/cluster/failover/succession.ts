@@ -1,7 +1,7 @@
 // What a leader tells each gateway about itself and about the leader before it.
 //
 // A leader frees the MQTT client ids of a gateway whose link it has lost, and only that leader knows which of them have
-// been used since (core/requests/recent-client-ids.ts). The gateway cannot tell such a loss from the leader's death.
+// been used since (core/shard/requests/recent-client-ids.ts). The gateway cannot tell such a loss from the leader's death.
 // So each leader counts its lost links in a replicated file, and the next one passes the counts on.
 
 export interface Succession {
@@ -9,16 +9,14 @@ export interface Succession {
   /** The epoch of the last leader before it that has committed anything. */
   readonly previous: number
   readonly stoppedCleanly: boolean
-  /** It opens consumers again without asking their users' backend. Older versions do not say. */
-  readonly resumesAtOnce?: boolean
-  /** How many links of this gateway the leader has lost so far, and how many the previous one has. Older versions do not say. */
-  readonly lostLinks?: { readonly own: number; readonly previous: number }
+  /** How many links of this gateway the leader has lost so far, and how many the previous one has. */
+  readonly lostLinks: { readonly own: number; readonly previous: number }
 }
 
 /** Whether a gateway that had all its client ids on the link `last` may have lost any without the leader `next` knowing. */
 export function areClientIdsInDoubt(last: Succession, next: Succession): boolean {
   if (next.previous !== last.epoch) return next.previous > last.epoch
-  return (next.lostLinks?.previous ?? 0) > (last.lostLinks?.own ?? 0)
+  return next.lostLinks.previous > last.lostLinks.own
 }
 
 export interface LostLinksFile {
@@ -29,14 +27,14 @@ export interface LostLinksFile {
 }
 
 export class LostLinks {
-  private readonly succession: Succession
+  private readonly succession: Omit<Succession, 'lostLinks'>
   private readonly file: LostLinksFile
   /** By the name of the gateway. */
   private readonly own: Map<string, number> = new Map()
   /** It is undefined if the file is damaged. */
   private readonly previous: ReadonlyMap<string, number> | undefined
 
-  constructor(succession: Succession, file: LostLinksFile) {
+  constructor(succession: Omit<Succession, 'lostLinks'>, file: LostLinksFile) {
     this.succession = succession
     this.file = file
     this.previous = countsOf(succession.previous, file.read())
@@ -53,7 +51,7 @@ export class LostLinks {
     const own = this.own.get(gateway) ?? 0
     const previous =
       this.previous === undefined ? Number.MAX_SAFE_INTEGER : (this.previous.get(gateway) ?? 0)
-    return { ...this.succession, resumesAtOnce: true, lostLinks: { own, previous } }
+    return { ...this.succession, lostLinks: { own, previous } }
   }
 }
 

@@ -1,8 +1,8 @@
 // The deliveries from one shard to one channel that are not settled, by the ids that the gateway knows. The next
-// leader is asked to leave them with their consumers (core/requests/kept-deliveries.ts).
+// leader is asked to leave them with their consumers (core/shard/requests/kept-deliveries.ts).
 
-import type { OpOf } from '../../shared/bus/control.ts'
-import { Unacked } from '../queue/unacked.ts'
+import type { OpOf } from '../../../shared/bus/control.ts'
+import { Unacked } from '../../model/queue/unacked.ts'
 
 /** The holder of a delivery that cannot be kept, such as the answer to a `basic.get`. */
 export const nobody = 0

@@ -60,7 +60,7 @@ export function decompress(bytes: Buffer): Buffer {
   }
 }
 
-/** Records are compressed only if all members have said that they accept that, which older versions never do. */
+/** Records are compressed only if all members have said that they have `cluster.compression` on. */
 export class CompressionConsent {
   private readonly members: () => readonly number[]
   private readonly accepting: Set<number> = new Set()

@@ -2,10 +2,10 @@
 // append when a majority has synced it (`sync_interval: always`, see nats-server.ts).
 
 import { setTimeout as delay } from 'node:timers/promises'
-import { clusterSize } from '../../shared/cluster.ts'
-import type { AppendAnswer, Feed, FeedNotice, FeedStream, StoredRecord } from '../cluster/feed.ts'
-import type { FeedBlock } from '../store/format/feed-record.ts'
-import { parseRecord } from '../store/format/feed-record.ts'
+import { clusterSize } from '../../../shared/cluster.ts'
+import type { FeedBlock } from '../../store/format/feed-record.ts'
+import { parseRecord } from '../../store/format/feed-record.ts'
+import type { AppendAnswer, Feed, FeedNotice, FeedStream, StoredRecord } from '../rules/feed.ts'
 import { CompressionConsent, Compressor, decompress } from './compression.ts'
 import type { NatsLogin } from './nats-connection.ts'
 import { NatsConnection } from './nats-connection.ts'

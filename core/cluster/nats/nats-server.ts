@@ -17,8 +17,8 @@ import { availableParallelism } from 'node:os'
 import { extname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
-import type { Log } from '../../shared/log.ts'
-import { isOutOfDescriptors } from '../store/files/disk.ts'
+import type { Log } from '../../../shared/log.ts'
+import { isOutOfDescriptors } from '../../store/files/disk.ts'
 import type { NatsLogin } from './nats-connection.ts'
 import { payloadBytesMax } from './nats-reader.ts'
 import { checkNatsServer } from './nats-version.ts'
@@ -117,7 +117,7 @@ export class NatsServer {
 
   private watchDisk(): void {
     const { log, parts } = this
-    const url = new URL(`../feed/disk-stall-worker${extname(import.meta.url)}`, import.meta.url)
+    const url = new URL(`./disk-stall-worker${extname(import.meta.url)}`, import.meta.url)
     new Worker(url, { name: 'disk watch', workerData: parts.folder })
       .on('message', ({ isStalled, waitedMs }: DiskReport) => {
         this.isDiskStalled = isStalled

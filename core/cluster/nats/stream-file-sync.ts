@@ -6,9 +6,9 @@
 
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { isOutOfDescriptors } from '../../store/files/disk.ts'
 import type { SyncPath } from '../replica/file-tree.ts'
 import { syncIfThere } from '../replica/file-tree.ts'
-import { isOutOfDescriptors } from '../store/files/disk.ts'
 
 export class StreamFileSync {
   /** For each folder, the number of the newest file at the last sync. Earlier files no longer grow. */

@@ -4,8 +4,8 @@
 import type { Socket } from 'node:net'
 import { isIP } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { NodeAddress } from '../cluster/member-list.ts'
-import { findNode } from '../cluster/member-list.ts'
+import type { NodeAddress } from '../rules/member-list.ts'
+import { findNode } from '../rules/member-list.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import type { NodeLinks } from './node-links.ts'
 

@@ -3,11 +3,11 @@
 
 import { appendFileSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { readPieces } from '../backup/files.ts'
-import type { SnapshotFile } from '../backup/snapshot.ts'
+import { readPieces } from '../../node/backup/files.ts'
+import type { SnapshotFile } from '../../node/backup/snapshot.ts'
+import { nodeDisk } from '../../store/files/disk.ts'
+import { scratchFolder } from '../../store/files/layout.ts'
 import { RowFile } from '../replica/row-file.ts'
-import { nodeDisk } from '../store/files/disk.ts'
-import { scratchFolder } from '../store/files/layout.ts'
 
 /** The folder that the broker of a leader has locked for backups. */
 export function leaderLock(dataDir: string, group: number, groups: number): string {
@@ -32,7 +32,7 @@ export async function forSingleNode(file: SnapshotFile, room: string): Promise<S
   try {
     for (const piece of file.pieces) appendFileSync(join(path, file.path), piece)
     const batches = new RowFile(nodeDisk, join(path, file.path)).read()
-    const { openTable, writeTable } = await import('../store/metadata/lmdb-table.ts')
+    const { openTable, writeTable } = await import('../../store/metadata/lmdb-table.ts')
     const db = openTable(path)
     writeTable(db, batches)
     await db.close()

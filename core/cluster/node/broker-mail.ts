@@ -1,16 +1,17 @@
 // What the main thread of the leader and the thread that supervises its broker tell each other.
 
 import type { MessagePort } from 'node:worker_threads'
-import type { AuditEntry } from '../../shared/audit.ts'
-import type { CommandName, CommandOf } from '../../shared/bus/commands.ts'
-import type { ShardMail, ShardStart } from '../../shared/bus/mail.ts'
-import type { ClusterMember, ClusterReport } from '../../shared/cluster.ts'
-import type { ListeningAddress } from '../../shared/listening-address.ts'
-import type { LogFields, LogLevel } from '../../shared/log.ts'
-import type { KeptTlsFiles } from '../../shared/tls-check.ts'
-import type { MemberList } from '../cluster/member-list.ts'
-import type { LoadedConfig } from '../config/load.ts'
-import type { Handover, ReplicationStart } from '../store/files/thread-storage.ts'
+import type { AuditEntry } from '../../../shared/audit.ts'
+import type { CommandName, CommandOf } from '../../../shared/bus/commands.ts'
+import type { ShardMail, ShardStart } from '../../../shared/bus/mail.ts'
+import type { ClusterMember, ClusterReport } from '../../../shared/cluster.ts'
+import type { ListeningAddress } from '../../../shared/listening-address.ts'
+import type { LogFields, LogLevel } from '../../../shared/log.ts'
+import type { LiveSettings, NodeRequest } from '../../../shared/node-control.ts'
+import type { KeptTlsFiles } from '../../../shared/tls-check.ts'
+import type { LoadedConfig } from '../../node/config/load.ts'
+import type { Handover, ReplicationStart } from '../../store/files/thread-storage.ts'
+import type { MemberList } from '../rules/member-list.ts'
 
 /** `workerData` of the thread. */
 export interface BrokerStart {
@@ -60,6 +61,7 @@ export type BrokerMail =
   /** A successor is getting ready, and `stop` follows. */
   | { readonly mail: 'handingOver' }
   | { readonly mail: 'reload' }
+  | { readonly mail: 'live'; readonly live: LiveSettings }
   | { readonly mail: 'keptTlsFiles'; readonly files: KeptTlsFiles }
   | { readonly mail: 'stop'; readonly reason: string }
 
@@ -78,6 +80,13 @@ export type BrokerReport =
   /** Its shards are about to stop, and wait for a message on `port` (see OtherLeaders.leave). */
   | { readonly about: 'leaving'; readonly port: MessagePort }
   | { readonly about: 'ready' }
+  /** The answer goes to `port`. */
+  | {
+      readonly about: 'askNode'
+      readonly node: string
+      readonly request: NodeRequest
+      readonly port: MessagePort
+    }
   | { readonly about: 'audit'; readonly entry: AuditEntry }
   | {
       readonly about: 'log'

@@ -3,8 +3,8 @@
 //   for each group: [0] its idle slabs (see MemorySample)   [1] 1 while it has a memory alarm
 //   behind them:    the idle slabs of brokers that have ended, until their memory is freed
 
-import { clusterSize } from '../../shared/cluster.ts'
-import type { MemoryNeighbours } from '../supervisor/alarms.ts'
+import { clusterSize } from '../../../shared/cluster.ts'
+import type { MemoryNeighbours } from '../../node/supervisor/alarms.ts'
 
 const endedAt = 2 * clusterSize.max
 

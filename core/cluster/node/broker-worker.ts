@@ -10,26 +10,26 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { MessageChannel, parentPort, setEnvironmentData, workerData } from 'node:worker_threads'
-import { assert } from '../../shared/assert.ts'
-import { loopbackKeyMs, lowFollowers, shortageOfMajority } from '../../shared/cluster.ts'
-import { createLog } from '../../shared/log.ts'
-import { registryGroup } from '../../shared/placement.ts'
-import type { MemberList } from '../cluster/member-list.ts'
+import { assert } from '../../../shared/assert.ts'
+import { loopbackKeyMs, lowFollowers, shortageOfMajority } from '../../../shared/cluster.ts'
+import { createLog } from '../../../shared/log.ts'
+import { registryGroup } from '../../../shared/placement.ts'
+import { reportDirectory, runNode } from '../../node/supervisor/node.ts'
+import type { Supervisor } from '../../node/supervisor/supervisor.ts'
+import { listenAsOwner } from '../../store/files/directory-lock.ts'
+import { isNoSpace, nodeDisk, placeMark } from '../../store/files/disk.ts'
+import { replicaFiles, rowsFile, shardFolder } from '../../store/files/layout.ts'
+import type { DataDirectory } from '../../store/files/node-directory.ts'
+import { cleanStop, newFacts } from '../../store/files/node-directory.ts'
+import type { Handover } from '../../store/files/thread-storage.ts'
+import { replicationKey } from '../../store/files/thread-storage.ts'
 import { PreloadChannel } from '../replica/preload-channel.ts'
 import { preloadFromRegistry } from '../replica/registry-preload.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
 import { openReplicatedDisk } from '../replica/replicated-storage.ts'
 import { checkRequiredFiles, markRequiredFiles } from '../replica/required-files.ts'
 import { StartSignal } from '../replica/start-signal.ts'
-import { listenAsOwner } from '../store/files/directory-lock.ts'
-import { isNoSpace, nodeDisk, placeMark } from '../store/files/disk.ts'
-import { replicaFiles, rowsFile, shardFolder } from '../store/files/layout.ts'
-import type { DataDirectory } from '../store/files/node-directory.ts'
-import { cleanStop, newFacts } from '../store/files/node-directory.ts'
-import type { Handover } from '../store/files/thread-storage.ts'
-import { replicationKey } from '../store/files/thread-storage.ts'
-import { reportDirectory, runNode } from '../supervisor/node.ts'
-import type { Supervisor } from '../supervisor/supervisor.ts'
+import type { MemberList } from '../rules/member-list.ts'
 import type {
   Activation,
   BrokerMail,
@@ -91,6 +91,12 @@ async function run(taken: Promise<ClusterFacts>): Promise<void> {
     directory: directoryWith(facts),
     log,
     audit: (entry) => report({ about: 'audit', entry }),
+    askNode: async (name, request) => {
+      const { port1, port2: port } = new MessageChannel()
+      const asked: BrokerReport = { about: 'askNode', node: name, request, port }
+      main.postMessage(asked, [port])
+      return (await once(port1, 'message').finally(() => port1.close()))[0]
+    },
     isTakeover: start.isTakeover,
     activated,
     listening,
@@ -205,6 +211,7 @@ function onMail(mail: BrokerMail, supervisor: Supervisor): void {
   else if (mail.mail === 'handingOver') supervisor.tellGateways(mail)
   else if (mail.mail === 'keptTlsFiles') supervisor.keptTlsFiles = mail.files
   else if (mail.mail === 'reload') supervisor.reload()
+  else if (mail.mail === 'live') supervisor.setLive(mail.live)
   else if (mail.mail === 'members') {
     const { alarms } = supervisor
     alarms.lowNodes = lowFollowers(mail.members)

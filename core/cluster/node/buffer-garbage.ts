@@ -8,8 +8,8 @@ import {
   collectAllObjects,
   collectForMemoryAlarm,
   collectYoungObjects,
-} from '../../shared/garbage.ts'
-import { trimForMemoryAlarm } from '../supervisor/malloc-trim.ts'
+} from '../../../shared/system/garbage.ts'
+import { trimFreedMemory } from '../../node/supervisor/malloc-trim.ts'
 
 /** A collection takes half a millisecond however little it finds. V8 itself would wait for about 8 MB. */
 const bytesMax: number = 4 * 1024 * 1024
@@ -40,7 +40,7 @@ export function countPassedBytes(count: number): void {
 function freeLeftBuffers(): void {
   if (getHeapStatistics().external_memory < leftBytesMax) return
   collectForMemoryAlarm()
-  setTimeout(trimForMemoryAlarm, sweepMs).unref()
+  setTimeout(trimFreedMemory, sweepMs).unref()
 }
 
 /**
@@ -52,5 +52,5 @@ export async function freeSharedMemory(): Promise<void> {
   collectAllObjects()
   await delay(sweepMs, undefined, { ref: false })
   // glibc keeps what the threads of that broker have freed.
-  trimForMemoryAlarm()
+  trimFreedMemory()
 }

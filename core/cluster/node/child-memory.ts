@@ -1,8 +1,8 @@
 // Counts the gateway and the nats-server of a node as its memory, since they share its machine or container.
 
 import { readFileSync } from 'node:fs'
-import { setChildBytes } from '../../shared/bus/child-bytes.ts'
-import { isOutOfDescriptors } from '../store/files/disk.ts'
+import { setChildBytes } from '../../../shared/bus/child-bytes.ts'
+import { isOutOfDescriptors } from '../../store/files/disk.ts'
 
 const lookMs = 100
 

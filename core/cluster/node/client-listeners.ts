@@ -4,17 +4,23 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import type { AddressInfo, Server, Socket } from 'node:net'
 import { createServer } from 'node:net'
-import { AddressLimit } from '../../shared/address-limit.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import type { ListenerRow } from '../../shared/config/services.ts'
-import { listenerHost, serviceListeners } from '../../shared/config/services.ts'
-import type { ListenerAddress } from '../../shared/config/setting.ts'
-import { Crowd } from '../../shared/crowd.ts'
-import { descriptorBudget, descriptorOf, refusesClient } from '../../shared/descriptor-budget.ts'
-import type { ListeningAddress } from '../../shared/listening-address.ts'
-import { listeningLine } from '../../shared/listening-address.ts'
-import type { Log } from '../../shared/log.ts'
-import { TokenBucket } from '../../shared/token-bucket.ts'
+import { AddressLimit } from '../../../shared/address-limit.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import type { ListenerRow } from '../../../shared/config/services.ts'
+import {
+  listenerHost,
+  listenerSocketsMax,
+  serviceListeners,
+} from '../../../shared/config/services.ts'
+import type { ListenerAddress } from '../../../shared/config/setting.ts'
+import { Crowd } from '../../../shared/crowd.ts'
+import type { ListeningAddress } from '../../../shared/listening-address.ts'
+import { listeningLine, socketPathOf } from '../../../shared/listening-address.ts'
+import type { Log } from '../../../shared/log.ts'
+import { limitSockets } from '../../../shared/socket-limit.ts'
+import { descriptorBudget, refusesClient } from '../../../shared/system/descriptor-budget.ts'
+import { descriptorOf } from '../../../shared/system/node-internals.ts'
+import { TokenBucket } from '../../../shared/token-bucket.ts'
 import { hasGivenUp } from './abandoned-client.ts'
 import { ForwardQueue } from './forward-queue.ts'
 
@@ -59,11 +65,8 @@ export class ClientListeners {
     const { config, log } = this.parts
     const chosen: Record<string, ListenerAddress[]> = {}
     for (const listener of this.listeners) {
-      const { row, server } = listener
-      const host = listenerHost(config, row.key, listener.address) || undefined
-      const backlog = config['tcp_listen_options.backlog']
-      await once(server.listen({ host, port: listener.address.port, backlog }), 'listening')
-      const { address, port } = server.address() as AddressInfo
+      const { row } = listener
+      const { address, port } = await this.open(listener)
       listener.address = { ...listener.address, port }
       const listening = { protocol: row.protocol, address, port }
       this.addresses.push(listening)
@@ -72,6 +75,16 @@ export class ClientListeners {
     }
     for (const { row, server } of this.listeners) if (!isHttp(row)) server.close()
     return { ...config, ...chosen }
+  }
+
+  private async open({ address, row, server }: Listener): Promise<Omit<AddressInfo, 'family'>> {
+    const { config } = this.parts
+    const host = listenerHost(config, row.key, address)
+    // The gateway knows what to do about a file that is in the way.
+    if (socketPathOf(host) !== undefined) return { address: host, port: 0 }
+    const backlog = config['tcp_listen_options.backlog']
+    await once(server.listen({ host: host || undefined, port: address.port, backlog }), 'listening')
+    return server.address() as AddressInfo
   }
 
   private refuse(socket: Socket, peer: string): void {
@@ -110,6 +123,7 @@ export class ClientListeners {
           this.turnedAway.add(socket, peer, budget.turnedAwayMax)?.destroy()
         })
     })
+    limitSockets(server, listenerSocketsMax(config, row), log)
     // `start` reports a failure to listen. Later only accept() can fail, and the listener goes on.
     server.on('error', () => {})
     return { row, address, server }

@@ -1,6 +1,6 @@
 // Starts and stops the gateway that serves the clients of a node, as the node joins the majority, pauses or is drained.
 
-import { logReady } from '../supervisor/node.ts'
+import { logReady } from '../../node/supervisor/node.ts'
 import type { GatewayParts } from './node-gateway.ts'
 import { NodeGateway } from './node-gateway.ts'
 

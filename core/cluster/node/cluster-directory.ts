@@ -3,7 +3,7 @@
 //   cluster.json   the name of this node, and the latest member list that it knows
 //   lock           see core/store/files/directory-lock.ts
 //   local-token    see gateways/http/local-token.ts
-//   replica/       this node's copy of the broker's files (core/replica/replica.ts)
+//   replica/       this node's copy of the broker's files (core/cluster/replica/replica.ts)
 //   replica-N/     the same for each further group of shards
 //   nats/          configuration, log and data of nats-server
 //   scratch/       temporary files, which are removed at each start
@@ -11,20 +11,25 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import type { ProcessFacts } from '../../shared/cluster.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import type { MemberList } from '../cluster/member-list.ts'
-import { findNode, firstList, namesOf } from '../cluster/member-list.ts'
-import { replaceFile } from '../replica/replicated-disk.ts'
-import type { Disk } from '../store/files/disk.ts'
-import { makeFolder, nodeDisk } from '../store/files/disk.ts'
-import { clusterFile, replicaFiles, replicaFolder, scratchFolder } from '../store/files/layout.ts'
-import type { NodeFacts } from '../store/files/node-directory.ts'
+import type { ProcessFacts } from '../../../shared/cluster.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import type { Disk } from '../../store/files/disk.ts'
+import { makeFolder, nodeDisk } from '../../store/files/disk.ts'
+import {
+  clusterFile,
+  replicaFiles,
+  replicaFolder,
+  scratchFolder,
+} from '../../store/files/layout.ts'
+import type { NodeFacts } from '../../store/files/node-directory.ts'
 import {
   DataDirectoryError,
   requireLock,
   unusableDirectory,
-} from '../store/files/node-directory.ts'
+} from '../../store/files/node-directory.ts'
+import { replaceFile } from '../replica/replicated-disk.ts'
+import type { MemberList } from '../rules/member-list.ts'
+import { findNode, namesOf } from '../rules/member-list.ts'
 import type { ClusterPlan, Seeds } from './cluster-plan.ts'
 
 export interface ClusterDirectory {
@@ -37,8 +42,8 @@ export interface ClusterDirectory {
 /** The content of `node.json` among the replicated files. The first leader writes it. */
 export interface ClusterFacts extends NodeFacts {
   readonly clusterId: string
-  /** `cluster.leaders`. Older versions have one group, and do not say. */
-  readonly groups?: number
+  /** `cluster.leaders`. */
+  readonly groups: number
 }
 
 /** Opens or creates the directory, and locks it until the process ends. Throws if it cannot be used. */
@@ -86,9 +91,8 @@ export function readClusterFacts(replica: string): ClusterFacts | undefined {
 
 /** Throws if the data was written with another number of groups. */
 export function checkGroups({ path, replica }: ClusterDirectory, groups: number): void {
-  const facts = readClusterFacts(replica)
-  const stored = facts?.groups ?? 1
-  if (facts === undefined || stored === groups) return
+  const stored = readClusterFacts(replica)?.groups ?? groups
+  if (stored === groups) return
   throw new Error(
     `data directory ${path} is that of a cluster with cluster.leaders = ${stored}: for ${groups}, restore a backup with that setting`,
   )
@@ -121,6 +125,7 @@ export function readCommittedMembers(replica: string): MemberList | undefined {
 
 type Identity = Pick<ClusterPlan, 'own' | 'members'>
 
+/** Release 7c31f837 does not start without `nodes`, which is written for a way back to it. */
 export function writeIdentity(path: string, { own, members }: Identity): void {
   const text = JSON.stringify({ node: own.name, nodes: namesOf(members), members })
   replaceFile(nodeDisk, clusterFile(path), Buffer.from(`${text}\n`))
@@ -129,12 +134,10 @@ export function writeIdentity(path: string, { own, members }: Identity): void {
 
 /** Undefined before the node has become a member. Throws if the directory does not fit the settings. */
 export function readIdentity(path: string, seeds: Seeds | undefined): Identity | undefined {
-  const stored = readJson<{ node: string; nodes: string; members?: MemberList }>(clusterFile(path))
+  const stored = readJson<{ node: string; members: MemberList }>(clusterFile(path))
   if (stored === undefined) return undefined
-  // Earlier versions have stored only the names.
-  const { node, nodes, members = firstList(seeds?.nodes ?? []) } = stored
+  const { node, members } = stored
   const owner = `data directory ${path} is that of ${node}`
-  if (nodes !== namesOf(members)) throw new Error(`${owner}, so cluster.nodes has to name ${nodes}`)
   const own = findNode(members, node)
   if (own === undefined)
     throw new Error(`${owner}, which was removed from its cluster: empty it to join again`)

@@ -4,32 +4,34 @@ import { readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { availableParallelism } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Audit } from '../../shared/audit.ts'
-import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
-import { setWallOffset } from '../../shared/bus/wall-clock.ts'
+import type { Audit } from '../../../shared/audit.ts'
+import type { CommandAnswer, CommandName, CommandOf } from '../../../shared/bus/commands.ts'
+import type { LogLine } from '../../../shared/bus/mail.ts'
+import { setWallOffset } from '../../../shared/bus/wall-clock.ts'
 import type {
   ClusterMember,
   NodeAction,
   ProcessFacts,
   SettingDigests,
-} from '../../shared/cluster.ts'
-import { actionRefusal, leaderMoves } from '../../shared/cluster.ts'
-import type { ListeningAddress } from '../../shared/listening-address.ts'
-import type { ErrorFields, Log } from '../../shared/log.ts'
-import { createLog } from '../../shared/log.ts'
-import { groupOfShard, registryGroup } from '../../shared/placement.ts'
-import { residentBytes } from '../../shared/resident-bytes.ts'
-import { warrenVersion } from '../../shared/version.ts'
-import type { ClusterClock } from '../cluster/cluster-clock.ts'
-import type { MemberList, NodeAddress } from '../cluster/member-list.ts'
-import { findNode, namesOf } from '../cluster/member-list.ts'
-import type { NodeFacts, NodeStatus } from '../cluster/membership.ts'
-import type { LoadedConfig } from '../config/load.ts'
-import type { NatsServer, NatsServerParts } from '../feed/nats-server.ts'
-import { replicaFolder } from '../store/files/layout.ts'
-import type { Survivors } from '../store/files/thread-storage.ts'
-import { availableBytes, highWatermarkBytes } from '../supervisor/memory-plan.ts'
-import { until } from '../supervisor/until.ts'
+} from '../../../shared/cluster.ts'
+import { actionRefusal, leaderMoves } from '../../../shared/cluster.ts'
+import type { ListeningAddress } from '../../../shared/listening-address.ts'
+import type { ErrorFields, Log } from '../../../shared/log.ts'
+import { createLog } from '../../../shared/log.ts'
+import type { NodeAnswer, NodeRequest } from '../../../shared/node-control.ts'
+import { groupOfShard, registryGroup, registryShard } from '../../../shared/placement.ts'
+import { residentBytes } from '../../../shared/system/resident-bytes.ts'
+import { warrenVersion } from '../../../shared/version.ts'
+import type { LoadedConfig } from '../../node/config/load.ts'
+import type { NodeControl } from '../../node/supervisor/node-control.ts'
+import { until } from '../../node/supervisor/until.ts'
+import { replicaFolder } from '../../store/files/layout.ts'
+import type { Survivors } from '../../store/files/thread-storage.ts'
+import type { NatsServer, NatsServerParts } from '../nats/nats-server.ts'
+import type { ClusterClock } from '../rules/cluster-clock.ts'
+import type { MemberList, NodeAddress } from '../rules/member-list.ts'
+import { findNode, namesOf } from '../rules/member-list.ts'
+import type { NodeFacts, NodeStatus } from '../rules/membership.ts'
 import { BrokerMemory } from './broker-memory.ts'
 import type { CertificateWatch } from './certificate-watch.ts'
 import type { ClientService } from './client-service.ts'
@@ -38,8 +40,9 @@ import { readClusterFacts, writeIdentity } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { ConditionTimer } from './condition-timer.ts'
 import type { MembersAnswer } from './formation.ts'
-import { writeFrame } from './frames.ts'
+import { readFrame, writeFrame } from './frames.ts'
 import { FreeSpaceWatch } from './free-space-watch.ts'
+import { LogForwarder } from './log-forwarder.ts'
 import { MemberChanges } from './member-changes.ts'
 import { joinViews } from './member-views.ts'
 import type { LinkRequest, NodeLinks } from './node-links.ts'
@@ -58,6 +61,7 @@ export interface ClusterNodeParts {
   readonly natsServer: NatsServer
   readonly log: Log
   readonly audit: Audit
+  readonly control: NodeControl
   readonly certificates: CertificateWatch
   readonly localToken: ProcessFacts['localToken']
   readonly listening: readonly ListeningAddress[]
@@ -70,6 +74,7 @@ export interface ClusterNodeParts {
 }
 
 const updateMs = 50
+const answerMs = 30_000
 /** The size of the process is read from a file, and the status is built a hundred times a second. */
 const residentMs = 1000
 const takeoverWaitMs = 1000
@@ -99,8 +104,8 @@ export class ClusterNode {
   private readonly shutOut: ConditionTimer = new ConditionTimer()
   private readonly freeSpace: FreeSpaceWatch = new FreeSpaceWatch()
   private readonly memory: BrokerMemory = new BrokerMemory()
+  private readonly logForwarder: LogForwarder = new LogForwarder((lines) => this.forwardLog(lines))
   private readonly processors: number = availableParallelism()
-  private readonly memoryLimit: number
   private readonly settings: SettingDigests
   private resident = { bytes: 0, at: Number.NEGATIVE_INFINITY }
   private knownId: string | undefined
@@ -115,7 +120,6 @@ export class ClusterNode {
     const length = parts.loaded.config['cluster.leaders']
     this.parts = parts
     this.settings = digestSettings(parts.loaded.config)
-    this.memoryLimit = highWatermarkBytes(parts.loaded.config, availableBytes(parts.loaded.config))
     this.groups = Array.from({ length }, (_, group) => this.createGroup(group))
     this.first = this.group(registryGroup)
     const replications = this.groups.map(({ replication }) => replication)
@@ -174,6 +178,8 @@ export class ClusterNode {
       onClaim: () => this.dropUnheard(),
       onAction: (action, node) => this.act(action, node),
       onCommittedMembers: (members) => this.adopt(members),
+      live: () => parts.control.live,
+      askNode: (name, request) => this.askNode(name, request),
       onReloadTls: () => {
         for (const { name } of plan.members.nodes) this.tell(name, { purpose: 'reloadTls' })
       },
@@ -187,7 +193,7 @@ export class ClusterNode {
   /** Resolves when the node follows the feeds, which may take until the other nodes are started. */
   async start(): Promise<void> {
     this.pings.start()
-    void this.freeSpace.watch(this.parts.directory.path, this.parts.loaded.config)
+    void this.freeSpace.watch(this.parts.directory.path, () => this.parts.control.live.diskLimit)
     setInterval(() => this.update(), updateMs)
     void this.server.watch()
     await Promise.all(this.groups.map(({ replication }) => replication.start()))
@@ -258,6 +264,40 @@ export class ClusterNode {
       if (leadership.broker?.state === 'serving') leadership.broker.post({ mail: 'reload' })
   }
 
+  /** An operator has changed the settings of this node. */
+  setLive(): void {
+    for (const { leadership } of this.groups) leadership.broker?.updateSettings()
+  }
+
+  publishLog(line: Omit<LogLine, 'node'>): void {
+    this.logForwarder.add({ ...line, node: this.parts.plan.own.name })
+  }
+
+  private async forwardLog(lines: readonly LogLine[]): Promise<void> {
+    const leader = await this.first.awaitLeader()
+    if (leader === this.parts.plan.own.name) return this.onLogLines(lines)
+    const socket = await this.parts.links.open(this.addressOf(leader), { purpose: 'log', lines })
+    socket.destroy()
+  }
+
+  private onLogLines(lines: readonly LogLine[]): void {
+    const { broker } = this.first.leadership
+    if (broker?.state === 'serving')
+      broker.post({ mail: 'tellShard', shard: registryShard, told: { mail: 'logLines', lines } })
+  }
+
+  private async askNode(name: string, request: NodeRequest): Promise<NodeAnswer> {
+    const { control, links, plan } = this.parts
+    if (name === plan.own.name) return control.carryOut(request)
+    try {
+      const socket = await links.open(this.addressOf(name), { purpose: 'control', request })
+      socket.setTimeout(answerMs, () => socket.destroy(new Error('it does not answer')))
+      return await readFrame<NodeAnswer>(socket).finally(() => socket.destroy())
+    } catch (error) {
+      return { failure: `Node ${name} cannot be reached: ${(error as Error).message}` }
+    }
+  }
+
   private reloadGatewayTls(): void {
     void this.parts.certificates.look()
     this.parts.service.gateway?.post({ mail: 'reloadTls' })
@@ -306,6 +346,12 @@ export class ClusterNode {
     } else if (request.purpose === 'drain') {
       this.drained = request.drained
       socket.destroySoon()
+    } else if (request.purpose === 'control') {
+      await writeFrame(socket, await this.parts.control.carryOut(request.request))
+      socket.destroySoon()
+    } else if (request.purpose === 'log') {
+      this.onLogLines(request.lines)
+      socket.destroySoon()
     } else if (request.purpose === 'reloadTls') {
       this.reloadGatewayTls()
       socket.destroySoon()
@@ -314,7 +360,7 @@ export class ClusterNode {
 
   private groupFor(request: LinkRequest): number {
     if (request.purpose === 'peer') return groupOfShard(request.to, this.groups.length)
-    return ('group' in request ? request.group : undefined) ?? registryGroup
+    return 'group' in request ? request.group : registryGroup
   }
 
   private addressOf(name: string): NodeAddress {
@@ -402,6 +448,7 @@ export class ClusterNode {
 
   private facts(now: number): NodeFacts {
     const { plan, service, listening, localToken, certificates } = this.parts
+    const { live } = this.parts.control
     if (now - this.resident.at >= residentMs)
       this.resident = { bytes: residentBytes(readFileSync), at: now }
     return {
@@ -424,9 +471,11 @@ export class ClusterNode {
         uptimeMs: Math.round(now),
         processors: this.processors,
         memoryUsed: this.resident.bytes,
-        memoryLimit: this.memoryLimit,
+        memoryLimit: live.memoryLimit,
         diskFree: this.freeSpace.freeBytes,
-        diskLimit: this.freeSpace.limitBytes,
+        diskLimit: live.diskLimit,
+        logFiles: live.logFiles,
+        tags: live.values.node_tags ?? [],
         dataDir: this.parts.directory.path,
         listeners: listening,
         certificates: certificates.files,

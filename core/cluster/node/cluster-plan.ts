@@ -3,11 +3,16 @@
 import { scryptSync } from 'node:crypto'
 import { lookup, lookupService } from 'node:dns/promises'
 import { isIP } from 'node:net'
-import { hostname, networkInterfaces } from 'node:os'
-import { clusterSize } from '../../shared/cluster.ts'
-import { configuredNodes, usesDns, usesKubernetes } from '../../shared/config/cluster-settings.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import type { MemberList, NodeAddress } from '../cluster/member-list.ts'
+import { hostname } from 'node:os'
+import { clusterSize } from '../../../shared/cluster.ts'
+import {
+  configuredNodes,
+  usesDns,
+  usesKubernetes,
+} from '../../../shared/config/cluster-settings.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { isThisMachine } from '../../node/config/cluster-problems.ts'
+import type { MemberList, NodeAddress } from '../rules/member-list.ts'
 
 export interface ClusterPlan {
   /** It is replaced when a node joins or leaves. */
@@ -62,7 +67,8 @@ export async function lookUpSeeds(config: Config): Promise<Seeds> {
 }
 
 /** Where a node listens for the others; undefined for all interfaces. */
-export function bindHostOf({ host }: NodeAddress): string | undefined {
+export function bindHostOf({ host }: NodeAddress, given = ''): string | undefined {
+  if (given !== '') return given
   // On many systems the own host name resolves to a loopback address, which the others cannot reach.
   return isIP(host) !== 0 || host === 'localhost' ? host : undefined
 }
@@ -74,14 +80,21 @@ export function deriveKey(config: Pick<Config, 'cluster.secret'>, purpose: strin
 
 /** The names of a StatefulSet's pods differ only in their numbers. A pod beyond the founders asks to join. */
 function podsOf(config: Config): string[] {
-  const [, head, own, domain] = /^(.+@[^.]+-)([0-4])(\..+)$/.exec(config['cluster.node']) ?? []
-  if (own === undefined) {
+  const own = config['cluster.node']
+  const seed = config['cluster_formation.k8s.seed_node'] || own
+  const first = config['cluster_formation.k8s.ordinal_start']
+  const [, head, domain] = /^(.+@[^.]+-)\d+(\..+)$/.exec(seed) ?? []
+  const pods = Array.from({ length: clusterSize.max }, (_, at) => `${head}${first + at}${domain}`)
+  if (!pods.includes(seed) || !own.includes('@')) {
     throw new Error(
-      'discovery in Kubernetes needs cluster.node or RABBITMQ_NODENAME in the form name@pod-N.service, with N from 0 to 4',
+      `discovery in Kubernetes needs cluster.node or RABBITMQ_NODENAME, and any seed_node, in the form name@pod-N.service, with N from ${first} to ${first + clusterSize.max - 1}`,
     )
   }
-  const length = Math.max(config['cluster_formation.target_cluster_size_hint'], Number(own) + 1)
-  return Array.from({ length }, (_, number) => `${head}${number}${domain}`)
+  const length = Math.max(
+    config['cluster_formation.target_cluster_size_hint'],
+    pods.indexOf(own) + 1,
+  )
+  return [...new Set([...pods.slice(0, length), own])]
 }
 
 function parseNode(text: string, usualPort: number): NodeAddress {
@@ -110,12 +123,5 @@ function seedsOf(
       : `${given} is not among the nodes`
   throw new Error(
     `${problem}: set cluster.node to one of ${nodes.map(({ name }) => name).join(', ')}`,
-  )
-}
-
-function isThisMachine(host: string): boolean {
-  if (isIP(host) === 0) return host.split('.')[0] === hostname().split('.')[0]
-  return Object.values(networkInterfaces()).some((all) =>
-    all?.some(({ address }) => address === host),
   )
 }

@@ -1,9 +1,9 @@
 // What the command line loads for a cluster.
 
-import type { ClusterSource } from '../backup/backup.ts'
+import type { ClusterSource } from '../../node/backup/backup.ts'
+import { replicaFiles, replicaFolder } from '../../store/files/layout.ts'
 import { isInexact } from '../replica/checkpoint.ts'
 import { checkRequiredFiles } from '../replica/required-files.ts'
-import { replicaFiles, replicaFolder } from '../store/files/layout.ts'
 import { forSingleNode, leaderLock } from './backup.ts'
 import { readClusterFacts } from './cluster-directory.ts'
 import { readSeeds } from './cluster-plan.ts'

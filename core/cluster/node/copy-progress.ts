@@ -1,9 +1,9 @@
 // Follows one attempt to copy the data from the leader, for the log and for `warren cluster status`.
 
-import type { Log } from '../../shared/log.ts'
+import type { Log } from '../../../shared/log.ts'
+import { requireRoom } from '../../store/files/free-space.ts'
 import type { SnapshotWatcher } from '../replica/snapshot.ts'
 import type { SnapshotSize } from '../replica/snapshot-questions.ts'
-import { requireRoom } from '../store/files/free-space.ts'
 
 const logMs = 10_000
 
@@ -13,7 +13,7 @@ export class CopyProgress implements SnapshotWatcher {
   private readonly log: Log
   private readonly freeBytes: () => Promise<number | undefined>
   private readonly done = { copied: 0, kept: 0 }
-  /** A leader of an older version does not tell it. */
+  /** It is 0 until the leader has told it. */
   private bytes = 0
   private loggedAt: number = performance.now()
 

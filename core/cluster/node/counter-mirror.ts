@@ -1,15 +1,15 @@
 // Brings the counters of remote shards into the memory where the HTTP gateway reads those of all shards.
 
-import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
-import { Doorbell } from '../../shared/bus/doorbell.ts'
-import type { ShardCounters } from '../../shared/bus/mail.ts'
-import { monotonicNow } from '../../shared/clock.ts'
-import { groupOfShard, shardsOfGroup } from '../../shared/placement.ts'
-import { NodeColumn } from '../../shared/statistics/columns.ts'
-import type { CounterUpdate } from '../../shared/statistics/counter-copy.ts'
-import { CounterChanges, CounterCopy } from '../../shared/statistics/counter-copy.ts'
-import { CounterTable } from '../../shared/statistics/counter-table.ts'
-import { WrittenCounters } from '../../shared/statistics/written-counters.ts'
+import type { BridgeMeta } from '../../../shared/bus/bridge-wire.ts'
+import { Doorbell } from '../../../shared/bus/doorbell.ts'
+import type { ShardCounters } from '../../../shared/bus/mail.ts'
+import { monotonicNow } from '../../../shared/clock.ts'
+import { groupOfShard, shardsOfGroup } from '../../../shared/placement.ts'
+import { NodeColumn } from '../../../shared/statistics/columns.ts'
+import type { CounterUpdate } from '../../../shared/statistics/counter-copy.ts'
+import { CounterChanges, CounterCopy } from '../../../shared/statistics/counter-copy.ts'
+import { CounterTable } from '../../../shared/statistics/counter-table.ts'
+import { WrittenCounters } from '../../../shared/statistics/written-counters.ts'
 import type { ShardMemory } from './broker-mail.ts'
 
 /** Only the registry's table `node` is read. */

@@ -1,5 +1,5 @@
 // A node that has found changes missing on its leader does not start again. A later leader may not reveal the loss
-// any more (core/cluster/epoch-ends.ts), and a service manager would go on starting the node until then.
+// any more (core/cluster/rules/epoch-ends.ts), and a service manager would go on starting the node until then.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -3,7 +3,7 @@
 // make a load balancer's health check fail.
 
 import { readFileSync } from 'node:fs'
-import { descriptorBudget } from '../../shared/descriptor-budget.ts'
+import { descriptorBudget } from '../../../shared/system/descriptor-budget.ts'
 
 export const forwardsAtOnce = 4
 /** A client that takes longer waits for a leader, which costs nothing, so the next one may begin. */

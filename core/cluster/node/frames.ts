@@ -2,7 +2,7 @@
 // go on with other bytes.
 
 import type { Duplex } from 'node:stream'
-import { pack, unpack } from '../../shared/bus/control.ts'
+import { pack, unpack } from '../../../shared/bus/control.ts'
 
 const frameBytesMax = 1024 * 1024
 

@@ -1,10 +1,8 @@
 // Watches the free disk space of this node, whether it leads or not. Its pings tell the leader.
 
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Config } from '../../shared/config/schema.ts'
-import { freeBytes } from '../store/files/free-space.ts'
-import { DiskShortage, diskLimitBytes, diskShortage } from '../supervisor/disk-watch.ts'
-import { availableBytes } from '../supervisor/memory-plan.ts'
+import { DiskShortage, diskShortage } from '../../node/supervisor/disk-watch.ts'
+import { freeBytes } from '../../store/files/free-space.ts'
 
 const lookMs = 250
 const lookWhileLowMs = 50
@@ -15,7 +13,6 @@ const restartBytes = 200e6
 
 export class FreeSpaceWatch {
   freeBytes: number | undefined
-  limitBytes = 0
   /** Less than `disk_free_limit` is free. */
   isLow = false
   shortage: number = DiskShortage.none
@@ -24,8 +21,7 @@ export class FreeSpaceWatch {
   /** How often the disk has become full. */
   timesFull = 0
 
-  async watch(folder: string, config: Config): Promise<never> {
-    this.limitBytes = diskLimitBytes(config, availableBytes(config))
+  async watch(folder: string, limitBytes: () => number): Promise<never> {
     let wasFull = false
     for (; ; await delay(this.isLow ? lookWhileLowMs : lookMs)) {
       const free = await freeBytes(folder)
@@ -34,9 +30,9 @@ export class FreeSpaceWatch {
       if (isFull && !wasFull) this.timesFull++
       wasFull = isFull
       this.freeBytes = free
-      this.isLow = free < this.limitBytes
+      this.isLow = free < limitBytes()
       this.lacksRoom = this.isLow && free < restartBytes
-      this.shortage = diskShortage(free, this.limitBytes)
+      this.shortage = diskShortage(free, limitBytes())
     }
   }
 }

@@ -2,10 +2,10 @@
 
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { BlockId } from '../../store/format/feed-record.ts'
 import type { GroupJournal } from '../failover/group-journal.ts'
 import type { SessionJournal } from '../failover/session-journal.ts'
 import type { Succession } from '../failover/succession.ts'
-import type { BlockId } from '../store/format/feed-record.ts'
 import { countPassedBytes } from './buffer-garbage.ts'
 import type { SocketLike } from './relay.ts'
 import { heldBytesMax, queuedBytesMax, readWhile, writeAll } from './relay.ts'
@@ -15,7 +15,7 @@ export interface Uplink {
   readonly socket: SocketLike
   /** How many shards the cluster has. */
   readonly shards: number
-  readonly succession: Succession | undefined
+  readonly succession: Succession
   /** Turns a path in the replica of the leader into that of the same file on this node. */
   readonly localPath: (path: string) => string
   /** The leader is this node. */

@@ -2,7 +2,7 @@
 // pings, so thousands that go on at one moment would make the node look dead, and nobody needs the secret for that.
 
 import type { Socket } from 'node:net'
-import { Crowd } from '../../shared/crowd.ts'
+import { Crowd } from '../../../shared/crowd.ts'
 
 export const unfinishedMax = 64
 

@@ -10,27 +10,28 @@ import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { MessagePort } from 'node:worker_threads'
 import { BroadcastChannel, MessageChannel, Worker } from 'node:worker_threads'
-import type { Audit } from '../../shared/audit.ts'
-import type { ClientOrigin, ForwardTarget, NodeAction } from '../../shared/cluster.ts'
-import { collectForMemoryAlarm } from '../../shared/garbage.ts'
-import type { ListeningAddress } from '../../shared/listening-address.ts'
-import type { ErrorFields, Log } from '../../shared/log.ts'
-import { nodeNameVariable } from '../../shared/node-name.ts'
-import type { Leader } from '../cluster/leader.ts'
-import type { MemberList } from '../cluster/member-list.ts'
-import type { LoadedConfig } from '../config/load.ts'
+import type { Audit } from '../../../shared/audit.ts'
+import type { ClientOrigin, ForwardTarget, NodeAction } from '../../../shared/cluster.ts'
+import type { ListeningAddress } from '../../../shared/listening-address.ts'
+import type { ErrorFields, Log } from '../../../shared/log.ts'
+import type { AskNode, LiveSettings } from '../../../shared/node-control.ts'
+import { nodeNameVariable } from '../../../shared/node-name.ts'
+import { collectForMemoryAlarm } from '../../../shared/system/garbage.ts'
+import type { LoadedConfig } from '../../node/config/load.ts'
+import { trimFreedMemory } from '../../node/supervisor/malloc-trim.ts'
+import { lostLinksName, replicaFiles, replicaFolder } from '../../store/files/layout.ts'
+import { cleanStop, hasCleanStop } from '../../store/files/node-directory.ts'
+import type { Survivors } from '../../store/files/thread-storage.ts'
+import type { BlockId } from '../../store/format/feed-record.ts'
+import { feedStart } from '../../store/format/feed-record.ts'
+import { TransactionGate } from '../../store/metadata/transaction-gate.ts'
 import type { LostLinksFile } from '../failover/succession.ts'
 import { LostLinks } from '../failover/succession.ts'
 import { FileOpKind } from '../replica/file-op.ts'
 import { StartSignal } from '../replica/start-signal.ts'
 import { WriteBuffers } from '../replica/write-buffer.ts'
-import { lostLinksName, replicaFiles, replicaFolder } from '../store/files/layout.ts'
-import { cleanStop, hasCleanStop } from '../store/files/node-directory.ts'
-import type { Survivors } from '../store/files/thread-storage.ts'
-import type { BlockId } from '../store/format/feed-record.ts'
-import { feedStart } from '../store/format/feed-record.ts'
-import { TransactionGate } from '../store/metadata/transaction-gate.ts'
-import { trimForMemoryAlarm } from '../supervisor/malloc-trim.ts'
+import type { Leader } from '../rules/leader.ts'
+import type { MemberList } from '../rules/member-list.ts'
 import type {
   BrokerMail,
   BrokerPurpose,
@@ -69,6 +70,8 @@ export interface BrokerParts {
   readonly onChange: () => void
   readonly onAction: (action: NodeAction, node: string) => void
   readonly onReloadTls: () => void
+  readonly askNode: AskNode
+  readonly live: () => LiveSettings
   readonly onCommittedMembers: (list: MemberList) => void
   /** The broker has ended by itself, with the exit code that a single node would have. */
   readonly onExit: (code: number) => void
@@ -173,7 +176,13 @@ export class LeaderBroker {
     )
     if (stoppedCleanly) this.removeCleanStop()
     this.post({ mail: 'start', ...survivors, stoppedCleanly })
+    this.updateSettings()
     this.proceed()
+  }
+
+  /** A standby gets them when it starts. */
+  updateSettings(): void {
+    if (this.state !== 'waiting') this.post({ mail: 'live', live: this.parts.live() })
   }
 
   /** The broker recovers meanwhile. Its writes come behind this one in the feed, and its clients have to wait. */
@@ -329,9 +338,13 @@ export class LeaderBroker {
     else if (report.about === 'action') this.parts.onAction(report.action, report.node)
     else if (report.about === 'members') this.parts.onCommittedMembers(report.list)
     else if (report.about === 'reloadTls') this.parts.onReloadTls()
+    else if (report.about === 'askNode')
+      void this.parts
+        .askNode(report.node, report.request)
+        .then((answer) => report.port.postMessage(answer))
     else if (report.about === 'collectGarbage') {
       collectForMemoryAlarm()
-      trimForMemoryAlarm()
+      trimFreedMemory()
     } else if (report.about === 'hung') this.parts.onHung(report.thread)
     else if (report.about === 'stopped') void this.onExit(0)
     else if (report.about === 'gateway')

@@ -1,11 +1,12 @@
 // Decides when this node takes the lead of a group of shards and when it gives it up, and runs the broker in between.
 
-import type { ClusterMember } from '../../shared/cluster.ts'
-import { lowFollowers } from '../../shared/cluster.ts'
-import { registryGroup } from '../../shared/placement.ts'
-import type { Membership, NodeStatus } from '../cluster/membership.ts'
-import type { BlockId } from '../store/format/feed-record.ts'
-import { shardCrashExitCode } from '../supervisor/supervisor.ts'
+import { backoffMs } from '../../../shared/backoff.ts'
+import type { ClusterMember } from '../../../shared/cluster.ts'
+import { lowFollowers } from '../../../shared/cluster.ts'
+import { registryGroup } from '../../../shared/placement.ts'
+import { shardCrashExitCode } from '../../node/supervisor/supervisor.ts'
+import type { BlockId } from '../../store/format/feed-record.ts'
+import type { Membership, NodeStatus } from '../rules/membership.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { ConditionTimer } from './condition-timer.ts'
 import type { BrokerParts } from './leader-broker.ts'
@@ -30,7 +31,7 @@ export interface LeadershipParts
 /** A leader that commits nothing for so long steps down. An election in JetStream takes up to 9 s. */
 const commitTimeoutMs = 15_000
 /** A node that has failed as the leader leaves the lead to others for this long. */
-const backoffMs = 3000
+const standBackMs = 3000
 /**
  * A leader that hands over goes on serving for at most so long, while no follower is in sync or its successor
  * prepares. Docker kills after 10 s.
@@ -66,7 +67,7 @@ export class Leadership {
   private readonly lacksStandby: ConditionTimer = new ConditionTimer()
   private failedAt: number = Number.NEGATIVE_INFINITY
   private suspectedAt: number = Number.NEGATIVE_INFINITY
-  private standbyWaitMs = standbyAfterMs
+  private standbyFailures = 0
   private maintainedAt = 0
   private lastMembers = ''
   /** The nodes that could take over, as this node has last seen them as the leader. */
@@ -92,11 +93,11 @@ export class Leadership {
 
   successor(now: number): string | undefined {
     const { chosen, parts } = this
-    return chosen && now - chosen.at < backoffMs + parts.plan.timeoutMs ? chosen.name : undefined
+    return chosen && now - chosen.at < standBackMs + parts.plan.timeoutMs ? chosen.name : undefined
   }
 
   hasFailedLately(now: number): boolean {
-    return now - this.failedAt < backoffMs
+    return now - this.failedAt < standBackMs
   }
 
   /** Acts on the state of the cluster. It is called whenever that may have changed. */
@@ -176,7 +177,7 @@ export class Leadership {
     const isTooEarly =
       name === undefined
         ? fit.length > 0
-        : fit.some((each) => each.name === name && each.isPrepared === false)
+        : fit.some((each) => each.name === name && !each.isPrepared)
     this.chosen = { name, at: now }
     if (isTooEarly && now - leaving.since < successorWaitMs) return
     if (leaving.pausedAt === undefined) broker.pauseTimers()
@@ -189,7 +190,7 @@ export class Leadership {
   /** With several leaders, a standby counts for the memory alarm of the groups that its node leads. */
   private keepStandby({ inService, problem, process }: NodeStatus, now: number): void {
     const { group, loaded, log, membership } = this.parts
-    const { memoryUsed, memoryLimit = Number.POSITIVE_INFINITY } = process
+    const { memoryUsed, memoryLimit } = process
     const share = loaded.config['cluster.leaders'] > 1 ? memoryUsed / memoryLimit : 0
     const { startsBelow, endsAbove } =
       standbyMemoryShares[group === registryGroup ? 'registry' : 'others']
@@ -203,7 +204,8 @@ export class Leadership {
     const isFollowing =
       inService && problem === undefined && membership.leaderAfter(0, now)?.serving === true
     const isLacking = isWanted && isFollowing && (this.broker ?? this.standby) === undefined
-    if (this.lacksStandby.observe(isLacking, now) < this.standbyWaitMs) return
+    const waitMs = backoffMs(standbyAfterMs, this.standbyFailures, standbyAfterMaxMs)
+    if (this.lacksStandby.observe(isLacking, now) < waitMs) return
     log.info('this node starts the threads of a broker, so that it can take over sooner')
     this.startStandby()
   }
@@ -248,7 +250,7 @@ export class Leadership {
   }
 
   private postponeStandby(): void {
-    this.standbyWaitMs = Math.min(2 * this.standbyWaitMs, standbyAfterMaxMs)
+    this.standbyFailures++
     this.lacksStandby.observe(false, 0)
     this.dropStandby()
   }
@@ -278,7 +280,7 @@ export class Leadership {
     const broker = this.standby ?? this.createBroker()
     broker.activate(false)
     this.standby = undefined
-    this.standbyWaitMs = standbyAfterMs
+    this.standbyFailures = 0
     this.broker = broker
     this.chosen = undefined
     this.lastMembers = ''
@@ -328,7 +330,7 @@ export class Leadership {
     if (!isDue || !this.parts.membership.hasLease(now)) return
     this.maintainedAt = now
     const bytesMax = feedBytesMax(inGroup, loaded.config['cluster.feed_max'])
-    const hasDiskAlarm = own.isDiskLow === true || lowFollowers(members).length > 0
+    const hasDiskAlarm = own.isDiskLow || lowFollowers(members).length > 0
     const servers = streamServers(successors, this.fitNodes(now), own.name)
     void replication.maintain(servers, bytesMax, hasDiskAlarm)
     onMaintenance(now)

@@ -1,11 +1,11 @@
 // How the leader lets nodes join and leave. It commits the new member list, the nodes learn it from pings, and
 // then the replicas of the feeds are made to match it. A later leader goes on where this one has stopped.
 
-import type { Log } from '../../shared/log.ts'
-import type { MemberList, NodeAddress } from '../cluster/member-list.ts'
-import { findNode, withNode, withoutNode } from '../cluster/member-list.ts'
-import type { NatsServerParts } from '../feed/nats-server.ts'
-import { removeServers } from '../feed/server-removal.ts'
+import type { Log } from '../../../shared/log.ts'
+import type { NatsServerParts } from '../nats/nats-server.ts'
+import { removeServers } from '../nats/server-removal.ts'
+import type { MemberList, NodeAddress } from '../rules/member-list.ts'
+import { findNode, withNode, withoutNode } from '../rules/member-list.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { ConditionTimer } from './condition-timer.ts'
 import type { Replication } from './replication.ts'

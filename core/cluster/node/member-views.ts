@@ -1,8 +1,8 @@
 // Describes the nodes for operators, and for a leader that looks for a successor.
 
-import type { ClusterMember } from '../../shared/cluster.ts'
-import type { NodeStatus } from '../cluster/membership.ts'
-import { lagMax } from '../cluster/membership.ts'
+import type { ClusterMember } from '../../../shared/cluster.ts'
+import type { NodeStatus } from '../rules/membership.ts'
+import { lagMax } from '../rules/membership.ts'
 
 /** How a node stands in one group. `statuses` are those of all nodes that are heard. */
 export function describeMember(
@@ -24,7 +24,7 @@ export function describeMember(
       process: undefined,
     }
   }
-  const { drained, inService, isDiskLow = false, isMemoryHigh = false, position, process } = status
+  const { drained, inService, isDiskLow, diskShortage, isMemoryHigh, position, process } = status
   const lag =
     position.epoch === leader?.epoch
       ? Math.max(0, leader.position.number - position.number)
@@ -43,7 +43,7 @@ export function describeMember(
     drained,
     inService,
     isDiskLow,
-    diskShortage: status.diskShortage ?? 0,
+    diskShortage,
     isMemoryHigh,
     problem,
     lag,
@@ -62,7 +62,7 @@ function routeProblem(
 ): string | undefined {
   const cutOffFrom = (one: NodeStatus): NodeStatus[] =>
     statuses.filter(
-      (other) => one.unrouted?.includes(other.name) || other.unrouted?.includes(one.name),
+      (other) => one.unrouted.includes(other.name) || other.unrouted.includes(one.name),
     )
   const rankOf = (one: NodeStatus): number => cutOffFrom(one).length - (one === leader ? 0.5 : 0)
   const better = cutOffFrom(own).find(

@@ -11,9 +11,7 @@ interface Holder {
 export class NameHolders {
   private readonly holders: Map<string, Holder> = new Map()
 
-  /** Older versions do not say which process they are. */
-  onAnswer(name: string, process: string | undefined): void {
-    if (process === undefined) return
+  onAnswer(name: string, process: string): void {
     this.holders.get(name)?.nextAnswer.resolve(true)
     this.holders.set(name, { process, nextAnswer: Promise.withResolvers() })
   }
@@ -24,9 +22,9 @@ export class NameHolders {
   }
 
   /** The holder may have died a moment ago, so only a further answer proves that there are two. */
-  async isHeldByOther(name: string, process: string | undefined): Promise<boolean> {
+  async isHeldByOther(name: string, process: string): Promise<boolean> {
     const holder = this.holders.get(name)
-    if (holder === undefined || process === undefined || holder.process === process) return false
+    if (holder === undefined || holder.process === process) return false
     return holder.nextAnswer.promise
   }
 }

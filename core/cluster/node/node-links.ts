@@ -7,10 +7,12 @@ import { once } from 'node:events'
 import type { LookupFunction, Server, Socket } from 'node:net'
 import type { SecureContext } from 'node:tls'
 import { connect, createSecureContext, createServer } from 'node:tls'
-import { remoteAddressOf } from '../../shared/addresses.ts'
-import type { ClientOrigin } from '../../shared/cluster.ts'
-import { sharedLookups, socketLookup } from '../../shared/name-lookups.ts'
-import type { NodeAddress } from '../cluster/member-list.ts'
+import { remoteAddressOf } from '../../../shared/addresses.ts'
+import type { LogLine } from '../../../shared/bus/mail.ts'
+import type { ClientOrigin } from '../../../shared/cluster.ts'
+import type { NodeRequest } from '../../../shared/node-control.ts'
+import { sharedLookups, socketLookup } from '../../../shared/system/name-lookups.ts'
+import type { NodeAddress } from '../rules/member-list.ts'
 import { bindHostOf } from './cluster-plan.ts'
 import { readFrame, writeFrame } from './frames.ts'
 import { HandshakeLimit } from './handshake-limit.ts'
@@ -22,16 +24,19 @@ export type LinkRequest =
   | { readonly purpose: 'pings' }
   /** The bytes of a client follow, for the leader. */
   | { readonly purpose: 'client'; readonly protocol: string; readonly origin: ClientOrigin }
-  /** The bridge of the gateway with the name `node` follows, for the leader. Older versions name no group. */
-  | { readonly purpose: 'bridge'; readonly node: string; readonly group?: number }
-  /** The other side sends a snapshot of its replica. Older versions neither ask nor answer questions. */
-  | { readonly purpose: 'snapshot'; readonly group?: number; readonly answersQuestions?: boolean }
+  /** The bridge of the gateway with the name `node` follows, for the leader. */
+  | { readonly purpose: 'bridge'; readonly node: string; readonly group: number }
+  /** The other side sends a snapshot of its replica. */
+  | { readonly purpose: 'snapshot'; readonly group: number }
   | PeerRequest
   /** The leader of the group is to hand it over. */
   | { readonly purpose: 'handOver'; readonly group: number; readonly to: string }
   /** A node that is no member yet asks who is (see formation.ts). */
   | { readonly purpose: 'members'; readonly node: NodeAddress }
   | { readonly purpose: 'reloadTls' }
+  | { readonly purpose: 'log'; readonly lines: readonly LogLine[] }
+  /** The other side sends a NodeAnswer. */
+  | { readonly purpose: 'control'; readonly request: NodeRequest }
   | { readonly purpose: 'drain'; readonly drained: boolean }
 
 /** The records between two shards follow. The leader of `to` first sends its own epoch. */
@@ -40,8 +45,6 @@ export interface PeerRequest {
   readonly from: number
   readonly to: number
   readonly epoch: number
-  /** See `attach` of PeerJournal. */
-  readonly asksForTopology?: boolean
 }
 
 interface Hello {
@@ -50,14 +53,17 @@ interface Hello {
   /** What all nodes must agree on. */
   readonly terms: string
   readonly request: LinkRequest
-  /** See `NodeLinks.process`. Older versions do not send it. */
-  readonly process?: string
-  /** The id of a link that both nodes are to watch. Older versions do not send it. */
-  readonly id?: string | undefined
+  /** See `NodeLinks.process`. */
+  readonly process: string
+  /** The id of a link that both nodes are to watch. */
+  readonly id: string | undefined
 }
 
-/** Increased whenever nodes of an older version could not understand this one, or could not read its files. */
-const protocolVersion = 8
+/**
+ * Increased with every change to what nodes say to each other, which includes the requests of gateways and shards.
+ * Nodes with different numbers refuse each other, so no code has to provide for a node of another version.
+ */
+const protocolVersion = 9
 
 /** With TLS 1.3, a server could present a certificate in place of the key. This cipher allows only the key. */
 const options = {
@@ -72,6 +78,11 @@ const options = {
 
 /** A refusal that begins like this ends the process that gets it. */
 const nameTaken = 'another process already runs as this node'
+
+/** Every version words its refusal like this. */
+const protocolsInRefusal = /with protocol (\d+).*, but this node has protocol (\d+)/
+const upgradeAdvice =
+  'these versions of Warren cannot work together, so upgrade the remaining nodes, one at a time'
 
 const handshakeMs = 10_000
 /** A connection that was made in advance is closed if it is not used for so long. */
@@ -116,7 +127,10 @@ export class NodeLinks {
   }
 
   /** If `serve` fails, the connection is closed. */
-  async listen(serve: (request: LinkRequest, socket: Socket) => Promise<void>): Promise<Server> {
+  async listen(
+    serve: (request: LinkRequest, socket: Socket) => Promise<void>,
+    host = '',
+  ): Promise<Server> {
     const accept = async (socket: Socket): Promise<void> => {
       const timer = setTimeout(() => socket.destroy(), handshakeMs)
       const hello = await readFrame<Hello>(socket).finally(() => clearTimeout(timer))
@@ -137,7 +151,7 @@ export class NodeLinks {
     )
     server.on('connection', (socket: Socket) => limit.onConnection(socket))
     server.on('tlsClientError', (_, socket) => socket.destroy())
-    await once(server.listen(this.own.port, bindHostOf(this.own)), 'listening')
+    await once(server.listen(this.own.port, bindHostOf(this.own, host)), 'listening')
     // Only accept() can fail from here on, when there are no file descriptors left.
     return server.on('error', () => {})
   }
@@ -145,7 +159,7 @@ export class NodeLinks {
   private async refusalOf({ from, to, terms, process }: Hello): Promise<string | null> {
     const { name } = this.own
     if (terms !== this.terms || to !== name)
-      return `it is ${name} with ${this.terms}, but this node has ${terms}`
+      return withAdvice(`it is ${name} with ${this.terms}, but this node has ${terms}`)
     if (!(await this.holders.isHeldByOther(from, process))) return null
     return `${nameTaken}: ${name} reaches ${from} at ${this.addresses.get(from)}. Give each machine a name of its own in cluster.node, or stop the other one first`
   }
@@ -185,7 +199,7 @@ export class NodeLinks {
       } satisfies Hello)
       const refusal = await readFrame<string | null>(socket)
       if (refusal?.startsWith(nameTaken)) this.onNameTaken(refusal)
-      if (refusal !== null) throw new Error(refusal)
+      if (refusal !== null) throw new Error(withAdvice(refusal))
       this.track(socket, to, id)
       const address = remoteAddressOf(socket)
       if (request.purpose === 'pings' && address !== '') this.addresses.set(to, address)
@@ -244,4 +258,10 @@ export class NodeLinks {
     this.sockets.set(socket, name)
     socket.once('close', () => this.sockets.delete(socket))
   }
+}
+
+/** Both the refusing and the refused node add it, since the other one may be of a version that does not. */
+function withAdvice(refusal: string): string {
+  const [, other, own] = protocolsInRefusal.exec(refusal) ?? []
+  return other === own || refusal.endsWith(upgradeAdvice) ? refusal : `${refusal}: ${upgradeAdvice}`
 }

@@ -3,10 +3,10 @@
 
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Log } from '../../shared/log.ts'
-import { groupOfShard, registryShard, shardsOfGroup } from '../../shared/placement.ts'
+import type { Log } from '../../../shared/log.ts'
+import { groupOfShard, registryShard, shardsOfGroup } from '../../../shared/placement.ts'
+import { until } from '../../node/supervisor/until.ts'
 import { SessionJournal } from '../failover/session-journal.ts'
-import { until } from '../supervisor/until.ts'
 import type { BrokerPurpose } from './broker-mail.ts'
 import { readFrame, writeFrame } from './frames.ts'
 import type { Leaders } from './gateway-uplinks.ts'
@@ -61,17 +61,14 @@ export class OtherLeaders {
     }
   }
 
-  async accept(
-    { from, to, epoch, asksForTopology = false }: PeerRequest,
-    link: Socket,
-  ): Promise<void> {
+  async accept({ from, to, epoch }: PeerRequest, link: Socket): Promise<void> {
     const { leaders, groups } = this.parts
     const connection = this.peers.find(({ shard, peer }) => shard === to && peer === from)
     await writeFrame(link, this.parts.epoch)
     if (connection === undefined || epoch < connection.epoch || this.isClosed)
       throw new Error('one of the two leaders has been replaced')
     leaders.closeAfter(groupOfShard(from, groups), epoch, link)
-    await connection.use(link, epoch, asksForTopology)
+    await connection.use(link, epoch)
   }
 
   /** Connects a gateway of the broker with the other leaders, for as long as it runs. */
@@ -117,13 +114,7 @@ export class OtherLeaders {
   private async connect(connection: PeerConnection): Promise<void> {
     const { leaders, groups, admitRegistry } = this.parts
     const { shard: from, peer: to } = connection
-    const request = {
-      purpose: 'peer',
-      from,
-      to,
-      epoch: this.parts.epoch,
-      asksForTopology: true,
-    } as const
+    const request = { purpose: 'peer', from, to, epoch: this.parts.epoch } as const
     const link = await leaders.openPeer(groupOfShard(to, groups), request)
     try {
       const epoch = await readFrame<number>(link)

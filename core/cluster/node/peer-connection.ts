@@ -36,13 +36,13 @@ export class PeerConnection {
   }
 
   /** Replaces the link to the other leader. Resolves when this one has ended. */
-  async use(link: Socket, epoch: number, peerAsksForTopology?: boolean): Promise<void> {
+  async use(link: Socket, epoch: number): Promise<void> {
     if (!link.readable) return void link.destroy()
     this.drop()
     this.link = link
     this.epoch = epoch
     this.downSince = Number.POSITIVE_INFINITY
-    const reader = this.journal.attach(peerAsksForTopology)
+    const reader = this.journal.attach()
     const onChunk = (chunk: Buffer): void => {
       reader.push(chunk)
       this.flush()

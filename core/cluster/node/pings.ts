@@ -2,15 +2,15 @@
 
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import { remoteAddressOf } from '../../shared/addresses.ts'
-import { wallNow } from '../../shared/bus/wall-clock.ts'
-import { monotonicNow } from '../../shared/clock.ts'
-import type { SettingDigests } from '../../shared/cluster.ts'
-import { differingSettings } from '../../shared/cluster.ts'
-import type { Log } from '../../shared/log.ts'
-import type { ClusterClock } from '../cluster/cluster-clock.ts'
-import { findNode } from '../cluster/member-list.ts'
-import type { GroupStatus, Membership, NodeStatus } from '../cluster/membership.ts'
+import { remoteAddressOf } from '../../../shared/addresses.ts'
+import { wallNow } from '../../../shared/bus/wall-clock.ts'
+import { monotonicNow } from '../../../shared/clock.ts'
+import type { SettingDigests } from '../../../shared/cluster.ts'
+import { differingSettings } from '../../../shared/cluster.ts'
+import type { Log } from '../../../shared/log.ts'
+import type { ClusterClock } from '../rules/cluster-clock.ts'
+import { findNode } from '../rules/member-list.ts'
+import type { GroupStatus, Membership, NodeStatus } from '../rules/membership.ts'
 import { AddressFinder } from './address-finder.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { readFrame, writeFrame } from './frames.ts'
@@ -35,18 +35,17 @@ export interface PingParts {
 
 interface Ping {
   readonly status: NodeStatus
-  /** Older versions, which have one group, do not send it. */
-  readonly otherGroups?: readonly GroupStatus[]
+  readonly otherGroups: readonly GroupStatus[]
   /** The wall clock of the sender. */
   readonly time: number
-  /** The time that the sender goes by. Older versions do not send it. */
-  readonly agreedTime?: number
-  /** The sender's process, and how many statuses it has sent before. Older versions do not send it. */
-  readonly order?: { readonly process: string; readonly number: number }
-  /** The IP addresses at which the sender reaches other nodes. Older versions do not send them. */
-  readonly addresses?: Readonly<Record<string, string>>
-  /** How much the sender has written to its links. Older versions do not say. */
-  readonly sentBytes?: SentBytes
+  /** The time that the sender goes by. */
+  readonly agreedTime: number
+  /** The sender's process, and how many statuses it has sent before. */
+  readonly order: { readonly process: string; readonly number: number }
+  /** The IP addresses at which the sender reaches other nodes. */
+  readonly addresses: Readonly<Record<string, string>>
+  /** How much the sender has written to its links. */
+  readonly sentBytes: SentBytes
   readonly padding?: Uint8Array | undefined
 }
 
@@ -93,7 +92,7 @@ export class Pings {
     for (;;) {
       const { status, order } = await this.receive(socket)
       // It may have connected while the other one was down. Its next connection is refused with the reason.
-      if (await this.parts.links.holders.isHeldByOther(status.name, order?.process))
+      if (await this.parts.links.holders.isHeldByOther(status.name, order.process))
         throw new Error('two processes have the same name')
       void this.finder.tryAddress(status.name, remoteAddressOf(socket))
       await this.send(socket)
@@ -146,8 +145,8 @@ export class Pings {
           setTimeout(resolve, intervalMs)
         })
         await this.send(socket, answers % pingsPerLargeOne === 0 ? largePadding : undefined)
-        const { time, agreedTime = time, status, order } = await this.receive(socket, sentAt)
-        links.holders.onAnswer(name, order?.process)
+        const { time, agreedTime, status, order } = await this.receive(socket, sentAt)
+        links.holders.onAnswer(name, order.process)
         clock.hear(name, time, from, monotonicNow(), agreedTime - time)
         this.noteUp(name, status)
         await pause
@@ -179,13 +178,9 @@ export class Pings {
     const ping = this.newest(await readFrame<Ping>(socket))
     this.parts.onStatus(ping.status)
     for (const [group, membership] of this.parts.memberships.entries())
-      membership.hear(
-        { ...ping.status, ...ping.otherGroups?.[group - 1] },
-        performance.now(),
-        sentAt,
-      )
+      membership.hear({ ...ping.status, ...ping.otherGroups[group - 1] }, performance.now(), sentAt)
     this.parts.onNews()
-    for (const [name, address] of Object.entries(ping.addresses ?? {}))
+    for (const [name, address] of Object.entries(ping.addresses))
       void this.finder.tryAddress(name, address)
     this.closeDeadLinks(ping)
     return ping
@@ -193,7 +188,7 @@ export class Pings {
 
   private closeDeadLinks({ status: { name }, sentBytes }: Ping): void {
     const { links, log } = this.parts
-    if (sentBytes !== undefined && links.watch.closeDead(name, sentBytes, performance.now()))
+    if (links.watch.closeDead(name, sentBytes, performance.now()))
       log.warn(
         `a connection with node ${name} has died although that node is up, so it is opened again: check the firewalls between them`,
       )
@@ -203,8 +198,7 @@ export class Pings {
   private newest(ping: Ping): Ping {
     const { order, status } = ping
     const latest = this.latest.get(status.name)
-    if (order && latest?.order?.process === order.process && latest.order.number > order.number)
-      return latest
+    if (latest?.order.process === order.process && latest.order.number > order.number) return latest
     this.latest.set(status.name, ping)
     return ping
   }
@@ -217,7 +211,7 @@ export class Pings {
 
   private noteUp(name: string, { process }: NodeStatus): void {
     this.warnings.delete(name)
-    const keys = differingSettings(this.parts.settings, process?.settings)
+    const keys = differingSettings(this.parts.settings, process.settings)
     const flaws: string[] = []
     if (this.parts.clock.differsFromOwn(name)) flaws.push('its clock differs by seconds')
     if (keys.length > 0) flaws.push(`its settings differ: ${keys.join(', ')}`)

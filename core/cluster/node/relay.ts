@@ -2,8 +2,8 @@
 
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
+import { RoundBudget } from '../../../shared/turns.ts'
 import { countPassedBytes } from './buffer-garbage.ts'
-import { RoundBudget } from './round-budget.ts'
 
 /** A socket, or a ShardStream in its place. */
 export type SocketLike = Duplex & Pick<Socket, 'destroySoon'>
@@ -15,7 +15,12 @@ const retryMs = 10
 export const queuedBytesMax: number = 512 * 1024
 export const heldBytesMax: number = 16 * 1024 * 1024
 
-const httpBudget = new RoundBudget()
+/**
+ * The thread that relays HTTP clients carries all messages and pings too, which have to pass when thousands of those
+ * clients send or leave at one moment. A step takes about 0.1 ms.
+ */
+export const stepsPerRound = 16
+const httpBudget = new RoundBudget(stepsPerRound)
 
 /** Like `relay`, but all HTTP clients together get only a few steps in each round of the event loop. */
 export function relayHttp(client: Socket, broker: Socket, maySend: () => boolean = always): void {

@@ -1,15 +1,15 @@
 // A leader's ends of the bridges to the gateways of all nodes (gateway-uplinks.ts). They are in the main thread,
 // which has the sockets, so a message passes no further thread on its way to a shard.
 
-import { Arena } from '../../shared/bus/arena.ts'
-import type { CoreMemory } from '../../shared/bus/bridge.ts'
-import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
-import { createDoorbell } from '../../shared/bus/doorbell.ts'
-import { createLink } from '../../shared/bus/link.ts'
-import type { ShardMail } from '../../shared/bus/mail.ts'
+import { Arena } from '../../../shared/bus/arena.ts'
+import type { CoreMemory } from '../../../shared/bus/bridge.ts'
+import type { BridgeMeta } from '../../../shared/bus/bridge-wire.ts'
+import { createDoorbell } from '../../../shared/bus/doorbell.ts'
+import { createLink } from '../../../shared/bus/link.ts'
+import type { ShardMail } from '../../../shared/bus/mail.ts'
+import { until } from '../../node/supervisor/until.ts'
+import type { BlockId } from '../../store/format/feed-record.ts'
 import type { LostLinks, Succession } from '../failover/succession.ts'
-import type { BlockId } from '../store/format/feed-record.ts'
-import { until } from '../supervisor/until.ts'
 import type { ShardMemory } from './broker-mail.ts'
 import { CounterSource } from './counter-mirror.ts'
 import { frameOf } from './frames.ts'
@@ -19,8 +19,7 @@ import { ShardStream } from './shard-stream.ts'
 export interface BridgeGreeting {
   readonly shards: number
   readonly replica: string
-  /** Older versions do not send it. */
-  readonly succession?: Succession
+  readonly succession: Succession
 }
 
 export interface RemoteGatewayParts {

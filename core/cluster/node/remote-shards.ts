@@ -2,14 +2,14 @@
 // the main thread (other-leaders.ts), so neither shards nor gateways know which of them are remote.
 
 import type { Socket } from 'node:net'
-import { Arena } from '../../shared/bus/arena.ts'
-import type { BridgeEnds } from '../../shared/bus/bridge.ts'
-import { Bridge, standInEnds, standInOwner } from '../../shared/bus/bridge.ts'
-import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
-import type { GatewayStart, ShardStart } from '../../shared/bus/mail.ts'
-import { groupOfShard } from '../../shared/placement.ts'
-import type { Supervisor } from '../supervisor/supervisor.ts'
-import type { RemoteShards } from '../supervisor/supervisor-options.ts'
+import { Arena } from '../../../shared/bus/arena.ts'
+import type { BridgeEnds } from '../../../shared/bus/bridge.ts'
+import { Bridge, standInEnds, standInOwner } from '../../../shared/bus/bridge.ts'
+import type { BridgeMeta } from '../../../shared/bus/bridge-wire.ts'
+import type { GatewayStart, ShardStart } from '../../../shared/bus/mail.ts'
+import { groupOfShard } from '../../../shared/placement.ts'
+import type { Supervisor } from '../../node/supervisor/supervisor.ts'
+import type { RemoteShards } from '../../node/supervisor/supervisor-options.ts'
 import { CounterMirror } from './counter-mirror.ts'
 
 export interface RemoteShardParts {

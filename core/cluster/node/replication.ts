@@ -3,27 +3,28 @@
 import { randomInt } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Log } from '../../shared/log.ts'
-import { registryGroup } from '../../shared/placement.ts'
-import type { EpochEnds } from '../cluster/epoch-ends.ts'
-import type { Leader } from '../cluster/leader.ts'
-import { Member } from '../cluster/member.ts'
-import type { MemberList } from '../cluster/member-list.ts'
-import { findNode } from '../cluster/member-list.ts'
-import type { LoadedConfig } from '../config/load.ts'
-import { JetStreamFeed } from '../feed/jetstream.ts'
-import type { NatsServerParts } from '../feed/nats-server.ts'
-import { loginTo } from '../feed/nats-server.ts'
-import { StreamFileSync, streamFolder } from '../feed/stream-file-sync.ts'
+import { backoffMs } from '../../../shared/backoff.ts'
+import type { Log } from '../../../shared/log.ts'
+import { registryGroup } from '../../../shared/placement.ts'
+import type { LoadedConfig } from '../../node/config/load.ts'
+import { isNoSpace, nodeDisk } from '../../store/files/disk.ts'
+import { freeBytes } from '../../store/files/free-space.ts'
+import { Trash, withTrash } from '../../store/files/trash.ts'
+import type { BlockId } from '../../store/format/feed-record.ts'
+import { restoredEpoch } from '../../store/format/feed-record.ts'
+import { JetStreamFeed } from '../nats/jetstream.ts'
+import type { NatsServerParts } from '../nats/nats-server.ts'
+import { loginTo } from '../nats/nats-server.ts'
+import { StreamFileSync, streamFolder } from '../nats/stream-file-sync.ts'
 import type { ReplicaEvents } from '../replica/replica.ts'
 import { Replica } from '../replica/replica.ts'
 import type { SnapshotPart } from '../replica/snapshot.ts'
 import { receiveSnapshot, sendSnapshot } from '../replica/snapshot.ts'
-import { isNoSpace, nodeDisk } from '../store/files/disk.ts'
-import { freeBytes } from '../store/files/free-space.ts'
-import { Trash, withTrash } from '../store/files/trash.ts'
-import type { BlockId } from '../store/format/feed-record.ts'
-import { restoredEpoch } from '../store/format/feed-record.ts'
+import type { EpochEnds } from '../rules/epoch-ends.ts'
+import type { Leader } from '../rules/leader.ts'
+import { Member } from '../rules/member.ts'
+import type { MemberList } from '../rules/member-list.ts'
+import { findNode } from '../rules/member-list.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { ConditionTimer } from './condition-timer.ts'
@@ -157,14 +158,14 @@ export class Replication {
       : this.feed.resize(nodes.map(({ name }) => name))
   }
 
-  async sendSnapshot(socket: Socket, mayAsk: boolean): Promise<void> {
+  async sendSnapshot(socket: Socket): Promise<void> {
     const { replica, scratch } = this.parts.directory
     closeIfStalled(socket)
     const send = (part: SnapshotPart) => writeFrame(socket, part)
     const ask = (part: SnapshotPart) => send(part).then(() => readFrame(socket))
     this.snapshotsUnderWay++
     try {
-      await sendSnapshot(replica, this.replica, scratch, send, mayAsk ? ask : undefined)
+      await sendSnapshot(replica, this.replica, scratch, send, ask)
     } finally {
       this.snapshotsUnderWay--
     }
@@ -228,19 +229,19 @@ export class Replication {
 
   private async copyUntilDone(): Promise<void> {
     const { directory, log } = this.parts
-    for (let pauseMs = noRoomMs, isFirst = true; ; isFirst = false) {
+    for (let pauses = 0, isFirst = true; ; isFirst = false) {
       try {
         return await this.copy()
       } catch (error) {
         const reason = (error as Error).message
         if (isNoSpace(error)) {
+          const pauseMs = backoffMs(noRoomMs, pauses++, noRoomMaxMs)
           this.copying = { status: `its disk has no room for a copy of the data (${reason})` }
           log.warn(
             `the disk has no room for a copy of the data beside the old one: make room, or if all other nodes are in sync, stop this one, remove ${directory.replica} and start it again`,
             { reason, pauseMs },
           )
           await delay(pauseMs)
-          pauseMs = Math.min(2 * pauseMs, noRoomMaxMs)
         } else {
           // A node that has just started has not heard the leader yet, which is no cause for a warning.
           log[isFirst ? 'info' : 'warn']('the data cannot be copied yet', { reason })

@@ -2,14 +2,11 @@
 
 import { existsSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { groupOfShard } from '../../shared/placement.ts'
-import { checksumOf, TargetFolder } from '../backup/files.ts'
-import type { Manifest } from '../backup/manifest.ts'
-import { restore } from '../backup/restore.ts'
-import type { ReplicaPosition } from '../replica/checkpoint.ts'
-import { replaceFile } from '../replica/replicated-disk.ts'
-import { recordsOf } from '../replica/row-file.ts'
-import { nodeDisk, placeMark } from '../store/files/disk.ts'
+import { groupOfShard } from '../../../shared/placement.ts'
+import { checksumOf, TargetFolder } from '../../node/backup/files.ts'
+import type { Manifest } from '../../node/backup/manifest.ts'
+import { restore } from '../../node/backup/restore.ts'
+import { nodeDisk, placeMark } from '../../store/files/disk.ts'
 import {
   journalFile,
   keyValueFolder,
@@ -18,11 +15,14 @@ import {
   replicaFiles,
   replicaFolder,
   shardFolder,
-} from '../store/files/layout.ts'
-import { cleanStop, hasCleanStop } from '../store/files/node-directory.ts'
-import { restoredEpoch } from '../store/format/feed-record.ts'
-import { MetadataJournal } from '../store/metadata/metadata-journal.ts'
-import { applyBatches } from '../store/metadata/row-batch.ts'
+} from '../../store/files/layout.ts'
+import { cleanStop, hasCleanStop } from '../../store/files/node-directory.ts'
+import { restoredEpoch } from '../../store/format/feed-record.ts'
+import { MetadataJournal } from '../../store/metadata/metadata-journal.ts'
+import { applyBatches } from '../../store/metadata/row-batch.ts'
+import type { ReplicaPosition } from '../replica/checkpoint.ts'
+import { replaceFile } from '../replica/replicated-disk.ts'
+import { recordsOf } from '../replica/row-file.ts'
 import { factsFile, readClusterFacts } from './cluster-directory.ts'
 
 export async function restoreIntoCluster(
@@ -85,7 +85,7 @@ function moveShards(replicas: readonly string[]): void {
 /** Replaces the folder of a table by a log of its rows. */
 async function toRowFile(folder: string, journal: readonly Uint8Array[]): Promise<void> {
   if (!existsSync(join(folder, 'data.mdb'))) return
-  const { openTable } = await import('../store/metadata/lmdb-table.ts')
+  const { openTable } = await import('../../store/metadata/lmdb-table.ts')
   const table = openTable(folder)
   replaceFile(nodeDisk, `${folder}.rows`, recordsOf(applyBatches(table.getRange(), journal)))
   await table.close()

@@ -2,7 +2,7 @@
 // on through a third server, and so calls all of them in sync until that one stops. nats-server passes a message on
 // over one route only, so a notice from another member proves that there is a route to it.
 
-import type { NodeStatus } from '../cluster/membership.ts'
+import type { NodeStatus } from '../rules/membership.ts'
 import { ConditionTimer } from './condition-timer.ts'
 
 /** Members send four notices a second, and a server that has started makes its routes within a few seconds. */

@@ -1,14 +1,14 @@
 // Asks the leaders of all streams how the nats-server of this node takes part, and ends it if it does not. It is then
-// started again (core/feed/nats-server.ts).
+// started again (core/cluster/nats/nats-server.ts).
 
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Log } from '../../shared/log.ts'
-import { registryGroup } from '../../shared/placement.ts'
-import { findNode } from '../cluster/member-list.ts'
-import type { Membership } from '../cluster/membership.ts'
-import type { NatsServer, NatsServerParts } from '../feed/nats-server.ts'
-import { signalNatsServer } from '../feed/nats-server.ts'
-import { worstState } from '../feed/server-state.ts'
+import type { Log } from '../../../shared/log.ts'
+import { registryGroup } from '../../../shared/placement.ts'
+import type { NatsServer, NatsServerParts } from '../nats/nats-server.ts'
+import { signalNatsServer } from '../nats/nats-server.ts'
+import { worstState } from '../nats/server-state.ts'
+import { findNode } from '../rules/member-list.ts'
+import type { Membership } from '../rules/membership.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import type { FreeSpaceWatch } from './free-space-watch.ts'
 import type { Replication } from './replication.ts'

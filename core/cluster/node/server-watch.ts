@@ -1,7 +1,7 @@
 // Judges the nats-server of this node by what the leaders of the streams say of it. After an error of its disk,
 // a nats-server keeps running but stores nothing until it is started again.
 
-import type { ServerState } from '../feed/server-state.ts'
+import type { ServerState } from '../nats/server-state.ts'
 import { ConditionTimer } from './condition-timer.ts'
 
 export interface ServerSample {

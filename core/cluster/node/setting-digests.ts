@@ -1,10 +1,10 @@
 // What a node tells the others of its settings, so that a difference is seen before a takeover brings it into effect.
 
 import { createHmac } from 'node:crypto'
-import type { SettingDigests } from '../../shared/cluster.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import { settingTable } from '../../shared/config/schema.ts'
-import { loadConfig } from '../config/load.ts'
+import type { SettingDigests } from '../../../shared/cluster.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { settingTable } from '../../../shared/config/schema.ts'
+import { loadConfig } from '../../node/config/load.ts'
 import { deriveKey } from './cluster-plan.ts'
 
 /** These describe a machine or its surroundings, as the addresses of listeners do. */
@@ -13,8 +13,9 @@ const ownSettings = [
   /\.ip$|\.advertised_|\.allow_plain_ports$|proxy_protocol$|^tcp_listen_options\./,
   /^auth_ldap\.(servers|port)$|^auth_http\.\w+_path$/,
   /^(vm_memory_high_watermark|disk_free_limit|gateways|log|cluster_formation)\./,
+  /^(channel_max_per_node|(mqtt|stomp|stream)\.max_connections)$/,
   /^total_memory_available_override_value$/,
-  /^(shards|shard_thread|thread_timeout|queue_memory_budget|max_connections|core_dumps|cluster_name)$/,
+  /^(shards|shard_thread|thread_timeout|queue_memory_budget|max_connections|core_dumps|cluster_name|node_tags)$/,
   /^cluster\.(nodes?|secret|port|nats_server|failure_timeout|standby)$/,
 ]
 

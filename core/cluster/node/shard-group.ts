@@ -3,15 +3,15 @@
 
 import type { Socket } from 'node:net'
 import { join, relative } from 'node:path'
-import type { ClusterMember } from '../../shared/cluster.ts'
-import { registryGroup } from '../../shared/placement.ts'
-import { lacksBlocks } from '../cluster/epoch-ends.ts'
-import type { NodeAddress } from '../cluster/member-list.ts'
-import { findNode } from '../cluster/member-list.ts'
-import type { GroupStatus, NodeFacts, NodeStatus } from '../cluster/membership.ts'
-import { Membership } from '../cluster/membership.ts'
-import { DataDirectoryError } from '../store/files/node-directory.ts'
-import type { Survivors } from '../store/files/thread-storage.ts'
+import type { ClusterMember } from '../../../shared/cluster.ts'
+import { registryGroup } from '../../../shared/placement.ts'
+import { DataDirectoryError } from '../../store/files/node-directory.ts'
+import type { Survivors } from '../../store/files/thread-storage.ts'
+import { lacksBlocks } from '../rules/epoch-ends.ts'
+import type { NodeAddress } from '../rules/member-list.ts'
+import { findNode } from '../rules/member-list.ts'
+import type { GroupStatus, NodeFacts, NodeStatus } from '../rules/membership.ts'
+import { Membership } from '../rules/membership.ts'
 import { countPassedBytes } from './buffer-garbage.ts'
 import type { ClientService } from './client-service.ts'
 import { markDiverged } from './divergence.ts'
@@ -95,7 +95,6 @@ export class ShardGroup {
         parts.links.open(parts.addressOf(await this.awaitLeader()), {
           purpose: 'snapshot',
           group,
-          answersQuestions: true,
         }),
     })
     const { membership, replication } = this
@@ -258,8 +257,7 @@ export class ShardGroup {
     else if (request.purpose === 'handOver') {
       this.leadership.handOver(`the lead is moved to ${request.to}`, request.to)
       socket.destroySoon()
-    } else if (request.purpose === 'snapshot')
-      await this.replication.sendSnapshot(socket, request.answersQuestions === true)
+    } else if (request.purpose === 'snapshot') await this.replication.sendSnapshot(socket)
     else throw new Error(`this node knows no link for ${request.purpose}`)
   }
 

@@ -2,12 +2,12 @@
 // goes into the rings of the shards without a system call and without another thread.
 
 import { Duplex } from 'node:stream'
-import type { CoreMemory } from '../../shared/bus/bridge.ts'
-import { Bridge } from '../../shared/bus/bridge.ts'
-import type { BridgeSocket } from '../../shared/bus/bridge-sender.ts'
-import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
-import { isRingEmpty } from '../../shared/bus/ring.ts'
-import { until } from '../supervisor/until.ts'
+import type { CoreMemory } from '../../../shared/bus/bridge.ts'
+import { Bridge } from '../../../shared/bus/bridge.ts'
+import type { BridgeSocket } from '../../../shared/bus/bridge-sender.ts'
+import type { BridgeMeta } from '../../../shared/bus/bridge-wire.ts'
+import { isRingEmpty } from '../../../shared/bus/ring.ts'
+import { until } from '../../node/supervisor/until.ts'
 
 export interface ShardStreamEvents {
   onMeta(meta: BridgeMeta): void

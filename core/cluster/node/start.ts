@@ -1,28 +1,32 @@
 // What `warren start` does on a node that has cluster settings.
 
-import type { Audit } from '../../shared/audit.ts'
-import { useSmallBufferPool } from '../../shared/bytes/buffer-pool.ts'
-import { monotonicNow } from '../../shared/clock.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import type { Log } from '../../shared/log.ts'
-import { ClusterClock } from '../cluster/cluster-clock.ts'
-import { findNode, firstList, namesOf } from '../cluster/member-list.ts'
-import type { LoadedConfig } from '../config/load.ts'
-import { isSet } from '../config/resolution.ts'
-import { Authority } from '../config/x509.ts'
-import type { NatsServerParts } from '../feed/nats-server.ts'
-import { NatsServer } from '../feed/nats-server.ts'
-import { checkNatsServer } from '../feed/nats-version.ts'
-import { checkDefaults } from '../registry/configured-defaults.ts'
-import { isNoSpace } from '../store/files/disk.ts'
-import { unusableDirectory } from '../store/files/node-directory.ts'
-import { createConsoleLog } from '../supervisor/console-log.ts'
-import { chooseDiskLimit } from '../supervisor/disk-limit.ts'
-import { hardenProcess } from '../supervisor/hardening.ts'
-import { natsServerBytes } from '../supervisor/memory-plan.ts'
-import type { RunningNode } from '../supervisor/node.ts'
-import { openAuditLog, printError, stopWithProcess } from '../supervisor/node.ts'
-import { unmetRequirements } from '../supervisor/requirements.ts'
+import type { Audit } from '../../../shared/audit.ts'
+import { useSmallBufferPool } from '../../../shared/bytes/buffer-pool.ts'
+import { monotonicNow } from '../../../shared/clock.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { formatHost } from '../../../shared/listening-address.ts'
+import type { Log } from '../../../shared/log.ts'
+import type { LoadedConfig } from '../../node/config/load.ts'
+import { isSet } from '../../node/config/resolution.ts'
+import { Authority } from '../../node/config/x509.ts'
+import { NodeLog } from '../../node/logging/node-log.ts'
+import { chooseDiskLimit } from '../../node/supervisor/disk-limit.ts'
+import { hardenProcess } from '../../node/supervisor/hardening.ts'
+import { natsServerBytes } from '../../node/supervisor/memory-plan.ts'
+import type { RunningNode } from '../../node/supervisor/node.ts'
+import { openAuditLog, printError, stopWithProcess } from '../../node/supervisor/node.ts'
+import { NodeControl } from '../../node/supervisor/node-control.ts'
+import { unmetRequirements } from '../../node/supervisor/requirements.ts'
+import { awaitStartupDelay } from '../../node/supervisor/startup-delay.ts'
+import { checkDefaults } from '../../shard/registry/configured-defaults.ts'
+import { isNoSpace } from '../../store/files/disk.ts'
+import { unusableDirectory } from '../../store/files/node-directory.ts'
+import type { NatsServerParts } from '../nats/nats-server.ts'
+import { NatsServer } from '../nats/nats-server.ts'
+import { checkNatsServer } from '../nats/nats-version.ts'
+import { ClusterClock } from '../rules/cluster-clock.ts'
+import type { NodeAddress } from '../rules/member-list.ts'
+import { findNode, firstList, namesOf } from '../rules/member-list.ts'
 import { CertificateWatch } from './certificate-watch.ts'
 import { watchChildMemory } from './child-memory.ts'
 import { ClientListeners } from './client-listeners.ts'
@@ -60,7 +64,8 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   checkDefaults(asked.config)
   const certificates = await watchCertificates(asked.config)
   checkNatsServer(asked.config['cluster.nats_server'])
-  const log = createConsoleLog(asked.config)
+  const nodeLog = new NodeLog(asked.config)
+  const { log } = nodeLog
   for (const warning of asked.warnings) log.warn(warning)
   // At a takeover, it would be too late to fail or to wait for the reader of a pipe.
   const auditLog = openAuditLog(asked.config, log)
@@ -76,10 +81,10 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   stopWithProcess({
     stop: (reason) => (running === undefined ? process.exit(0) : running.stop(reason)),
   })
-  hardenProcess(asked, log, () => {
-    auditLog?.reopen()
-    running?.node.reload()
-  })
+  let control: NodeControl | undefined
+  hardenProcess(asked, log, () =>
+    control === undefined ? auditLog?.reopen() : void control.onSignal(),
+  )
 
   const listeners = new ClientListeners({
     config: asked.config,
@@ -89,6 +94,7 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
       throw new Error(`this node is no member of a cluster yet: ${formation.reason}`)
     },
   })
+  await awaitStartupDelay(asked.config, log)
   const config = await listeners.start()
   const own = stored?.own ?? (await formation.findOwn())
   const timeoutMs = config['cluster.failure_timeout']
@@ -98,19 +104,12 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
     if (running !== undefined) return running.node.serve(request, socket)
     if (request.purpose === 'members') await writeFrame(socket, formation.answer)
     socket.destroySoon()
-  })
+  }, config['distribution.listener.interface'])
   const members = stored?.members ?? (await formation.findMembers(links))
   const plan = { own, members, timeoutMs }
   if (stored === undefined) writeIdentity(directory.path, plan)
   log.info(`this is node ${own.name} in a cluster of ${namesOf(members)}`)
-  if (
-    seeds !== undefined &&
-    namesOf(firstList(seeds.nodes)) !== namesOf(firstList(members.nodes))
-  ) {
-    log.warn(
-      'cluster.nodes does not name the members, which only `warren cluster join` and `leave` change',
-    )
-  }
+  if (seeds !== undefined) warnOfOtherMembers(seeds.nodes, plan, log)
   const shards = readClusterFacts(directory.replica)?.shards ?? shardsOfNewCluster(config)
   const loaded = {
     ...asked,
@@ -121,7 +120,14 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
     },
     warnings: [],
   }
-  running = createMember({ loaded, plan, directory, links, log, audit, certificates }, listeners)
+  control = new NodeControl({
+    loaded: asked,
+    config: { ...loaded.config, shards },
+    nodeLog,
+    auditLog,
+  })
+  const parts = { loaded, plan, directory, links, log, audit, control, certificates }
+  running = createMember(parts, listeners)
   await running.server.start(running.node.awaitOwnCluster())
   await running.node.start()
   return running.node
@@ -135,6 +141,17 @@ async function watchCertificates(config: Config): Promise<CertificateWatch> {
   if (problem !== undefined) throw new Error(`the TLS files are unusable: ${problem}`)
   void certificates.watch()
   return certificates
+}
+
+function warnOfOtherMembers(
+  seeds: readonly NodeAddress[],
+  { members }: ClusterPlan,
+  log: Log,
+): void {
+  if (namesOf(firstList(seeds)) === namesOf(firstList(members.nodes))) return
+  log.warn(
+    'cluster.nodes does not name the members, which only `warren cluster join` and `leave` change',
+  )
 }
 
 function warnOfOtherShards({ config, lines }: LoadedConfig, replica: string, log: Log): void {
@@ -154,7 +171,7 @@ interface RunningMember {
 function createMember(
   parts: Pick<
     ClusterNodeParts,
-    'loaded' | 'plan' | 'directory' | 'links' | 'log' | 'audit' | 'certificates'
+    'loaded' | 'plan' | 'directory' | 'links' | 'log' | 'audit' | 'control' | 'certificates'
   >,
   listeners: ClientListeners,
 ): RunningMember {
@@ -196,6 +213,7 @@ function createMember(
     service,
     onFatal,
   })
+  parts.control.connect(node)
   const stop = async (reason: string): Promise<void> => {
     log.info(`the node is stopping: ${reason}`)
     // A second signal ends this process at once, and the server must not stay behind with its ports.
@@ -222,7 +240,7 @@ function natsParts(config: Config, plan: ClusterPlan, folder: string): NatsServe
     name: own.name,
     host: own.host.startsWith('127.') ? own.host : '127.0.0.1',
     port: own.port + 1,
-    routeAddress: `${bindHostOf(own) ?? '0.0.0.0'}:${own.port + 2}`,
+    routeAddress: `${formatHost(bindHostOf(own, config['distribution.listener.interface']) ?? '0.0.0.0')}:${own.port + 2}`,
     ownRoute: `${own.host}:${own.port + 2}`,
     tls: { authority: authority.certificate, ...authority.forPeer(own.host) },
     routes: () => plan.members.nodes.map(({ host, port }) => `${host}:${port + 2}`),

@@ -14,12 +14,12 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import type { Config } from '../../shared/config/schema.ts'
-import { serviceListeners } from '../../shared/config/services.ts'
-import { signalNatsServer, signalProcess } from '../feed/nats-server.ts'
-import { checkNatsServer } from '../feed/nats-version.ts'
-import { lockDirectory } from '../store/files/directory-lock.ts'
-import { printError, stopWithProcess } from '../supervisor/node.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { serviceListeners } from '../../../shared/config/services.ts'
+import { printError, stopWithProcess } from '../../node/supervisor/node.ts'
+import { lockDirectory } from '../../store/files/directory-lock.ts'
+import { signalNatsServer, signalProcess } from '../nats/nats-server.ts'
+import { checkNatsServer } from '../nats/nats-version.ts'
 import { natsFolder } from './cluster-directory.ts'
 
 export interface TrialOptions {

@@ -3,12 +3,12 @@
 
 import { readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
-import type { ClientOrigin } from '../../shared/cluster.ts'
-import { originBytes, originReceipt } from '../../shared/cluster.ts'
-import { Crowd } from '../../shared/crowd.ts'
-import { descriptorBudget } from '../../shared/descriptor-budget.ts'
-import type { Log } from '../../shared/log.ts'
-import { TokenBucket } from '../../shared/token-bucket.ts'
+import type { ClientOrigin } from '../../../shared/cluster.ts'
+import { originBytes, originReceipt } from '../../../shared/cluster.ts'
+import { Crowd } from '../../../shared/crowd.ts'
+import type { Log } from '../../../shared/log.ts'
+import { descriptorBudget } from '../../../shared/system/descriptor-budget.ts'
+import { TokenBucket } from '../../../shared/token-bucket.ts'
 import { readBytes } from './frames.ts'
 
 const unaccepted = new Crowd<Socket>()

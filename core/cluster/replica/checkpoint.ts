@@ -1,14 +1,14 @@
-// The file that says up to which op the files of a replica are synced.
+// The file that says up to which op the files of a replica are synced. It has a line of JSON for each position.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { EpochEnds } from '../cluster/epoch-ends.ts'
-import type { Disk } from '../store/files/disk.ts'
-import { exists } from '../store/files/disk.ts'
-import { replicaFiles } from '../store/files/layout.ts'
-import { DataDirectoryError } from '../store/files/node-directory.ts'
-import type { BlockId } from '../store/format/feed-record.ts'
-import { feedStart, isBefore, isSame } from '../store/format/feed-record.ts'
+import type { Disk } from '../../store/files/disk.ts'
+import { exists } from '../../store/files/disk.ts'
+import { replicaFiles } from '../../store/files/layout.ts'
+import { DataDirectoryError } from '../../store/files/node-directory.ts'
+import type { BlockId } from '../../store/format/feed-record.ts'
+import { feedStart, isBefore, isSame } from '../../store/format/feed-record.ts'
+import type { EpochEnds } from '../rules/epoch-ends.ts'
 
 export interface ReplicaPosition {
   /** The last block that is applied completely, and how much of the streams it covers. */
@@ -16,9 +16,9 @@ export interface ReplicaPosition {
   readonly seen: readonly number[]
   /** How many ops of the next block are applied. */
   readonly ops: number
-  /** The files are from a snapshot, and are not exact before this block is applied. Older leaders do not say. */
+  /** The files are from a snapshot, and are not exact before this block is applied. */
   readonly exactAt?: BlockId
-  /** Older versions drop them with the next block. */
+  /** A replica has none before its first block. */
   readonly ends?: EpochEnds
 }
 
@@ -40,7 +40,6 @@ export function isEarlier(position: ReplicaPosition, other: ReplicaPosition | un
 /** Returns the path of the file, which has still to be synced. */
 export function writeCheckpoint(disk: Disk, folder: string, checkpoint: Checkpoint): string {
   const { all, exceptStreams } = checkpoint
-  // Older builds would ignore a further field and repeat a rename. They refuse a second line.
   const positions = isEarlier(all, exceptStreams) ? [all, exceptStreams] : [all]
   const text = positions.map((position) => JSON.stringify(position)).join('\n')
   const path = join(folder, 'checkpoint')

@@ -2,8 +2,8 @@
 //
 //   words << 8 | kind, bytes of the path, size, position (2 words), then the path and the data
 
-import { copyBytes } from '../../shared/bytes/copy.ts'
-import { highWord, joinWords, lowWord } from '../../shared/bytes/words.ts'
+import { copyBytes } from '../../../shared/bytes/copy.ts'
+import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
 
 export const FileOpKind = {
   create: 1,

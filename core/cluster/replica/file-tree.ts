@@ -4,9 +4,9 @@
 import { close, closeSync, fsync, linkSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { dirname, join, sep } from 'node:path'
 import { promisify } from 'node:util'
-import { descriptorBudget } from '../../shared/descriptor-budget.ts'
-import type { Disk } from '../store/files/disk.ts'
-import { exists, isOutOfDescriptors } from '../store/files/disk.ts'
+import { descriptorBudget } from '../../../shared/system/descriptor-budget.ts'
+import type { Disk } from '../../store/files/disk.ts'
+import { exists, isOutOfDescriptors } from '../../store/files/disk.ts'
 import type { FileOp } from './file-op.ts'
 import { FileOpKind } from './file-op.ts'
 

@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { isStreamPath } from '../store/files/layout.ts'
+import { isStreamPath } from '../../store/files/layout.ts'
 import type { FileOp } from './file-op.ts'
 import type { WriteBuffer } from './write-buffer.ts'
 

@@ -3,8 +3,8 @@
 
 import type { MessagePort } from 'node:worker_threads'
 import { BroadcastChannel, receiveMessageOnPort } from 'node:worker_threads'
-import { collectAllObjects } from '../../shared/garbage.ts'
-import type { Preloading, PreloadSink } from '../store/files/thread-storage.ts'
+import { collectAllObjects } from '../../../shared/system/garbage.ts'
+import type { Preloading, PreloadSink } from '../../store/files/thread-storage.ts'
 import type { StartSignal } from './start-signal.ts'
 
 /** Queues that come and go within this time cost the shards nothing. */

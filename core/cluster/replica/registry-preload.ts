@@ -3,7 +3,7 @@
 // since the shards use nothing of them before the registry has corrected it (`catchUp` in shard-requests.ts).
 
 import { setTimeout as delay } from 'node:timers/promises'
-import { PreloadedRows } from '../store/metadata/preloaded-rows.ts'
+import { PreloadedRows } from '../../store/metadata/preloaded-rows.ts'
 import type { PreloadChannel } from './preload-channel.ts'
 import { pollMs } from './preload-channel.ts'
 import { RowTail } from './row-tail.ts'

@@ -4,13 +4,13 @@
 //   files/       the data directory of the broker
 //   checkpoint   up to which op the files are synced; after a crash, all later ops are applied again
 
-import { endsAfter } from '../cluster/epoch-ends.ts'
-import type { SyncedLog } from '../cluster/member.ts'
-import type { Disk } from '../store/files/disk.ts'
-import { isOutOfDescriptors } from '../store/files/disk.ts'
-import { isAboveStreams, isStreamPath, replicaFiles } from '../store/files/layout.ts'
-import type { BlockId, FeedBlock } from '../store/format/feed-record.ts'
-import { isBefore } from '../store/format/feed-record.ts'
+import type { Disk } from '../../store/files/disk.ts'
+import { isOutOfDescriptors } from '../../store/files/disk.ts'
+import { isAboveStreams, isStreamPath, replicaFiles } from '../../store/files/layout.ts'
+import type { BlockId, FeedBlock } from '../../store/format/feed-record.ts'
+import { isBefore } from '../../store/format/feed-record.ts'
+import { endsAfter } from '../rules/epoch-ends.ts'
+import type { SyncedLog } from '../rules/member.ts'
 import type { Checkpoint, ReplicaPosition } from './checkpoint.ts'
 import { isEarlier, readCheckpoint, writeCheckpoint } from './checkpoint.ts'
 import type { FileOp } from './file-op.ts'

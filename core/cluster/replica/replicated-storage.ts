@@ -1,9 +1,9 @@
 // What a thread of the leader loads in order to write (see core/store/files/thread-storage.ts).
 
 import { BroadcastChannel } from 'node:worker_threads'
-import type { Disk } from '../store/files/disk.ts'
-import { rowsFile } from '../store/files/layout.ts'
-import type { ReplicationStart, ThreadStorage } from '../store/files/thread-storage.ts'
+import type { Disk } from '../../store/files/disk.ts'
+import { rowsFile } from '../../store/files/layout.ts'
+import type { ReplicationStart, ThreadStorage } from '../../store/files/thread-storage.ts'
 import { PreloadChannel } from './preload-channel.ts'
 import { replicatedDisk } from './replicated-disk.ts'
 import { RowFile } from './row-file.ts'

@@ -3,9 +3,9 @@
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Disk } from '../store/files/disk.ts'
-import { replicaFiles, rowsFile } from '../store/files/layout.ts'
-import { DataDirectoryError } from '../store/files/node-directory.ts'
+import type { Disk } from '../../store/files/disk.ts'
+import { replicaFiles, rowsFile } from '../../store/files/layout.ts'
+import { DataDirectoryError } from '../../store/files/node-directory.ts'
 import { replaceFile } from './replicated-disk.ts'
 
 /** Each file, and the table whose mark requires it. */
@@ -15,16 +15,16 @@ const required = [
   ['keyed.rows', 'keyed'],
 ] as const
 
-const markOf = (files: string, table: string): string => join(files, `${table}-begun`)
+const begunFile = (files: string, table: string): string => join(files, `${table}-begun`)
 
 /** The leader of the registry calls this before it writes any rows. `folder` is that of its replica. */
 export function markRequiredFiles(disk: Disk, folder: string): void {
   const files = replicaFiles(folder)
   for (const table of ['metadata', 'keyed']) {
-    if (existsSync(markOf(files, table))) continue
+    if (existsSync(begunFile(files, table))) continue
     disk.close(disk.open(rowsFile(files, table), true))
     // A replica syncs its files before a rename, so no power loss leaves a mark without its file.
-    replaceFile(disk, markOf(files, table), [])
+    replaceFile(disk, begunFile(files, table), [])
   }
 }
 
@@ -37,7 +37,7 @@ export function isRequiredFile(path: string): boolean {
 export function checkRequiredFiles(folder: string): void {
   const files = replicaFiles(folder)
   for (const [name, table] of required) {
-    if (existsSync(join(files, name)) || !existsSync(markOf(files, table))) continue
+    if (existsSync(join(files, name)) || !existsSync(begunFile(files, table))) continue
     throw new DataDirectoryError(
       `${join(files, name)} is missing (data_missing): if the other nodes are in sync, remove ${folder} and start this node again, so that it gets a new copy from the leader`,
     )

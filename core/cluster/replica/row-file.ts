@@ -1,11 +1,11 @@
 // A replicated file of rows (see RowLog). Batches are appended, and when the file has doubled it is written
 // anew with the latest value of each row, if the disk has room for that.
 
-import type { Disk } from '../store/files/disk.ts'
-import { isOutOfDescriptors } from '../store/files/disk.ts'
-import type { AllRows, RowLog, RowNews } from '../store/files/thread-storage.ts'
-import type { Row } from '../store/metadata/row-batch.ts'
-import { applyBatches, RowBatch } from '../store/metadata/row-batch.ts'
+import type { Disk } from '../../store/files/disk.ts'
+import { isOutOfDescriptors } from '../../store/files/disk.ts'
+import type { AllRows, RowLog, RowNews } from '../../store/files/thread-storage.ts'
+import type { Row } from '../../store/metadata/row-batch.ts'
+import { applyBatches, RowBatch } from '../../store/metadata/row-batch.ts'
 import { replaceAndOpen } from './replicated-disk.ts'
 import type { RecordMark } from './row-records.ts'
 import { fileStart, readRecords, recordOf } from './row-records.ts'

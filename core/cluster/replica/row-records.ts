@@ -3,7 +3,7 @@
 //   size of the rows (u32) | CRC-32 of that size (u32) | CRC-32 of the rows (u32) | rows     ... and the next
 
 import { crc32 } from 'node:zlib'
-import type { Disk } from '../store/files/disk.ts'
+import type { Disk } from '../../store/files/disk.ts'
 
 const headBytes = 12
 const readAheadBytes = 1024 * 1024

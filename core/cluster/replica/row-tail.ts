@@ -2,8 +2,8 @@
 
 import type { Stats } from 'node:fs'
 import { closeSync, fstatSync, openSync, statSync } from 'node:fs'
-import { nodeDisk } from '../store/files/disk.ts'
-import type { RowNews } from '../store/files/thread-storage.ts'
+import { nodeDisk } from '../../store/files/disk.ts'
+import type { RowNews } from '../../store/files/thread-storage.ts'
 import type { RecordMark } from './row-records.ts'
 import { fileStart, readRecords } from './row-records.ts'
 

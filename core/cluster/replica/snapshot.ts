@@ -15,8 +15,8 @@ import {
 import { rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import type { Disk } from '../store/files/disk.ts'
-import { replicaFiles } from '../store/files/layout.ts'
+import type { Disk } from '../../store/files/disk.ts'
+import { replicaFiles } from '../../store/files/layout.ts'
 import type { ReplicaPosition } from './checkpoint.ts'
 import { writeCheckpoint } from './checkpoint.ts'
 import type { FileOp } from './file-op.ts'
@@ -58,13 +58,13 @@ const entriesPerBatch = 32
 /** The small files of a batch together need no more memory than one read of a large file. */
 const smallFileBytes = readBytesMax / entriesPerBatch
 
-/** `folder` is that of `replica`. The links are made in `scratch`. A node of an older version cannot be asked. */
+/** `folder` is that of `replica`. The links are made in `scratch`. */
 export async function sendSnapshot(
   folder: string,
   replica: Replica,
   scratch: string,
   send: (part: SnapshotPart) => Promise<void>,
-  ask?: Ask,
+  ask: Ask,
 ): Promise<void> {
   const { position } = replica
   const links = mkdtempSync(join(scratch, 'snapshot-'))
@@ -75,7 +75,7 @@ export async function sendSnapshot(
   }
   try {
     const entries = await replica.keepingNames(() => linkTree(replicaFiles(folder), links))
-    const tryToKeep = ask ? await announce(links, entries, ask) : async () => false
+    const tryToKeep = await announce(links, entries, ask)
     for (let at = 0; at < entries.length; at += entriesPerBatch)
       await sendBatch(links, entries.slice(at, at + entriesPerBatch), sendOp, tryToKeep)
     const { id, failure } = replica

@@ -2,7 +2,7 @@
 // They must not use the files yet, and sleep on this signal until the node leads. Meanwhile they may be told to
 // preload the topology (see preload-channel.ts).
 
-import type { Handover } from '../store/files/thread-storage.ts'
+import type { Handover } from '../../store/files/thread-storage.ts'
 
 const Word = {
   phase: 0,

@@ -3,7 +3,7 @@
 //
 //   [0] how many words of ops wait for the main thread; 0 while the buffer belongs to its thread   [1..] ops
 
-import { createMappedMemory } from '../../shared/bytes/mapped-memory.ts'
+import { createMappedMemory } from '../../../shared/bytes/mapped-memory.ts'
 import type { FileOp } from './file-op.ts'
 import { encodeOp, splitOps, wordsOfOp } from './file-op.ts'
 

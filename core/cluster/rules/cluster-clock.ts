@@ -3,7 +3,7 @@
 //
 // A clock is kept as its offset from this machine's monotonic one. That stays true when this node's own clock jumps.
 
-import { skewMaxMs } from '../../shared/clock.ts'
+import { skewMaxMs } from '../../../shared/clock.ts'
 
 interface MemberClock {
   readonly offset: number

@@ -1,7 +1,7 @@
 // What a feed is made of, as the rules of this folder see it. A feed has two streams: logs that an
 // engine keeps on the disks of several machines. A record counts when a majority has it.
 
-import type { BlockId, FeedRecord } from '../store/format/feed-record.ts'
+import type { BlockId, FeedRecord } from '../../store/format/feed-record.ts'
 
 export type AppendAnswer =
   /** The record is there, on the disks of a majority. */

@@ -2,7 +2,7 @@
 // to there. An earlier leader commits nothing behind a fence, so the member then knows all that was
 // ever committed. It has to withdraw if it finds a fence of the same or a later epoch before its own.
 
-import { buildFence, epochOf } from '../store/format/feed-record.ts'
+import { buildFence, epochOf } from '../../store/format/feed-record.ts'
 import type { Feed, FeedStream } from './feed.ts'
 import type { Follower, ReplicaLog } from './follower.ts'
 import type { Lead } from './leader.ts'

@@ -6,8 +6,8 @@
 // of an epoch says after which block that epoch begins. So what a dead leader has left behind counts
 // when the first block of the next one is committed, and not before.
 
-import type { BlockId, FeedBlock, FeedRecord } from '../store/format/feed-record.ts'
-import { isBefore, isSame, restoredEpoch } from '../store/format/feed-record.ts'
+import type { BlockId, FeedBlock, FeedRecord } from '../../store/format/feed-record.ts'
+import { isBefore, isSame, restoredEpoch } from '../../store/format/feed-record.ts'
 import type { Feed, StoredRecord } from './feed.ts'
 import { readSome } from './feed.ts'
 import type { PendingBlock, StreamPlace } from './pending-blocks.ts'

@@ -10,9 +10,10 @@
 //   of a later epoch ends the leader, and so does a gap.
 // - What is sent again is the same, byte for byte, since the first copy may be there.
 
-import { assert } from '../../shared/assert.ts'
-import type { BlockId, FeedBlock, FeedRecord } from '../store/format/feed-record.ts'
-import { buildBlock, epochOf, isSame } from '../store/format/feed-record.ts'
+import { assert } from '../../../shared/assert.ts'
+import { backoffMs } from '../../../shared/backoff.ts'
+import type { BlockId, FeedBlock, FeedRecord } from '../../store/format/feed-record.ts'
+import { buildBlock, epochOf, isSame } from '../../store/format/feed-record.ts'
 import type { AppendAnswer, Feed } from './feed.ts'
 import { readSome } from './feed.ts'
 import { OpQueue } from './op-queue.ts'
@@ -174,7 +175,7 @@ export class Leader {
     if (this.seen[this.current] === before) {
       this.current = 1 - this.current
       this.silences++
-      if (this.silences > 1) await this.parts.pause(Math.min(pauseMax, 2 ** this.silences))
+      if (this.silences > 1) await this.parts.pause(backoffMs(1, this.silences, pauseMax))
     } else this.silences = 0
     this.halted = false
     this.send()

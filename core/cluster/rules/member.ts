@@ -1,8 +1,8 @@
 // One member of a cluster, as far as one feed is concerned: it follows whoever leads, and can take the
 // lead itself. Who should try is decided elsewhere; it is safe for any number of members at any time.
 
-import type { BlockId, FeedBlock, FeedRecord } from '../store/format/feed-record.ts'
-import { epochOf, isBefore } from '../store/format/feed-record.ts'
+import type { BlockId, FeedBlock, FeedRecord } from '../../store/format/feed-record.ts'
+import { epochOf, isBefore } from '../../store/format/feed-record.ts'
 import type { Feed, FeedNotice } from './feed.ts'
 import type { Candidate } from './fence.ts'
 import { takeLead } from './fence.ts'

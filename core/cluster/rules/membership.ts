@@ -1,8 +1,8 @@
 // What a node concludes from the pings of the others: who leads, whether it should take over, and whether it
 // still has the lease to serve clients. A wrong conclusion loses no data, which the fences see to (fence.ts).
 
-import type { ProcessFacts } from '../../shared/cluster.ts'
-import { isBefore, isSame } from '../store/format/feed-record.ts'
+import type { ProcessFacts } from '../../../shared/cluster.ts'
+import { isBefore, isSame } from '../../store/format/feed-record.ts'
 import type { ReplicaHistory } from './epoch-ends.ts'
 import type { MemberList } from './member-list.ts'
 
@@ -20,17 +20,17 @@ export interface NodeFacts {
   readonly timeoutMs: number
   /** Its nats-server has what is committed. */
   readonly isServerCurrent: boolean
-  /** It has less free space than its `disk_free_limit`. Older versions do not tell this and the next four. */
-  readonly isDiskLow?: boolean
-  readonly diskShortage?: number
-  readonly isMemoryHigh?: boolean
-  readonly isStopping?: boolean
+  /** It has less free space than its `disk_free_limit`. */
+  readonly isDiskLow: boolean
+  readonly diskShortage: number
+  readonly isMemoryHigh: boolean
+  readonly isStopping: boolean
   /** How many groups it leads, or is about to. */
-  readonly leads?: number
-  /** The nodes that it hears, but cannot connect to. Older versions do not tell this and the next one. */
-  readonly unreachable?: readonly string[]
+  readonly leads: number
+  /** The nodes that it hears, but cannot connect to. */
+  readonly unreachable: readonly string[]
   /** The nodes that it hears, but to whose nats-server its own has no route. */
-  readonly unrouted?: readonly string[]
+  readonly unrouted: readonly string[]
   readonly process: ProcessFacts
 }
 
@@ -43,8 +43,8 @@ export interface GroupStatus extends ReplicaHistory {
   readonly leader: string | undefined
   /** The node to which it hands over the lead, or has just done so. */
   readonly successor: string | undefined
-  /** It has started the threads of a broker, in order to succeed the leader. Older versions do not say. */
-  readonly isPrepared?: boolean
+  /** It has started the threads of a broker, in order to succeed the leader. */
+  readonly isPrepared: boolean
   /** Why it cannot lead. */
   readonly problem: string | undefined
   /** Undefined as long as it has no data. */
@@ -124,7 +124,7 @@ export class Membership {
 
   /** Whether a majority cannot connect to this node. It could lead, but would serve only its own clients. */
   isUnreachable(now: number): boolean {
-    const others = this.alive(now).filter(({ unreachable }) => unreachable?.includes(this.name))
+    const others = this.alive(now).filter(({ unreachable }) => unreachable.includes(this.name))
     return others.length >= this.majority
   }
 

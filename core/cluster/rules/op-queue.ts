@@ -2,8 +2,8 @@
 // by which a message leaves one queue for another, are one group and never in two blocks: after the
 // death of a leader a block is there whole or not at all.
 
-import { assert } from '../../shared/assert.ts'
-import { feedOpsMax } from '../store/format/feed-record.ts'
+import { assert } from '../../../shared/assert.ts'
+import { feedOpsMax } from '../../store/format/feed-record.ts'
 
 /** Words at which a block is large enough. */
 const enoughWords: number = (256 * 1024) >> 2

@@ -1,7 +1,7 @@
 // Blocks that a member knows and has not written to its own log yet: they are not committed, or an
 // earlier one is missing.
 
-import type { BlockId, FeedBlock } from '../store/format/feed-record.ts'
+import type { BlockId, FeedBlock } from '../../store/format/feed-record.ts'
 
 /** Bytes of blocks that are kept. Of the others it is known where they are. */
 const bytesMax: number = 16 * 1024 * 1024

@@ -2,7 +2,7 @@
 // they are answered. Answers leave in the order of the publishes, and many alike become one ("the
 // next 500 are confirmed"), so ten thousand publishes may cost one acknowledgement.
 
-import { noBytes, noDoubles, noInts } from '../../shared/bytes/empty.ts'
+import { noBytes, noDoubles, noInts } from '../../../shared/bytes/empty.ts'
 
 const firstCapacity = 8
 const refused = 1
@@ -19,6 +19,9 @@ export class ConfirmTracker {
   runRefused: boolean
   /** The highest log position that one of them waits for. */
   runPosition: number
+  /** The id of the target that has refused them; 0 if `nameRefuser` was not called. */
+  runRefuser = 0
+  private refusers: Map<number, number> | undefined = undefined
   private next: number
   private base: number
   private waits: Int32Array
@@ -75,6 +78,12 @@ export class ConfirmTracker {
     this.markRefused(sequence & this.mask)
   }
 
+  /** Publishes that different targets have refused are answered apart. */
+  nameRefuser(sequence: number, target: number): void {
+    this.refusers ??= new Map()
+    this.refusers.set(sequence, target)
+  }
+
   /** The publish waits for one more answer. */
   hold(sequence: number): void {
     const slot = sequence & this.mask
@@ -107,6 +116,7 @@ export class ConfirmTracker {
       if (position > committedUpTo && (!ahead || (mark & firm) !== 0)) break
       const nack = (mark & refused) !== 0
       if (this.runCount !== 0 && nack !== this.runRefused) break
+      if (nack && !this.joinRefused()) break
       if (position > this.runPosition) this.runPosition = position
       this.runRefused = nack
       this.runCount++
@@ -118,6 +128,15 @@ export class ConfirmTracker {
   takeRun(): void {
     this.runCount = 0
     this.runPosition = 0
+  }
+
+  /** False if another target has refused the first publish than those of the run. */
+  private joinRefused(): boolean {
+    const refuser = this.refusers?.get(this.base) ?? 0
+    if (this.runCount !== 0 && refuser !== this.runRefuser) return false
+    this.runRefuser = refuser
+    this.refusers?.delete(this.base)
+    return true
   }
 
   private markRefused(slot: number): void {

@@ -6,12 +6,12 @@
 // - when the id expires, in milliseconds since 1970 (Float64, Infinity: never)
 // - the id, in UTF-8
 
-import type { Arena } from '../../shared/bus/arena.ts'
-import type { SlabWriter } from '../../shared/bus/slab-writer.ts'
-import { EntryFlag, entryWords } from '../../shared/bus/wire.ts'
-import { viewOf } from '../../shared/bytes/view.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import type { DeduplicationSettings } from '../../shared/queue-settings.ts'
+import type { Arena } from '../../../shared/bus/arena.ts'
+import type { SlabWriter } from '../../../shared/bus/slab-writer.ts'
+import { EntryFlag, entryWords } from '../../../shared/bus/wire.ts'
+import { viewOf } from '../../../shared/bytes/view.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import type { DeduplicationSettings } from '../../../shared/queue-settings.ts'
 import type { BacklogOwner, Log, QueueLog } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { ShardClock } from '../time/clock.ts'
@@ -136,16 +136,15 @@ export class IdJournal implements BacklogOwner {
   /** False if there is no room in memory. */
   private write(seen: SeenId): boolean {
     const { log, slabs, arena, messages, clock } = this.context
-    const text = Buffer.from(seen.id)
-    const size = headBytes + fixedBytes + text.length
+    const size = headBytes + fixedBytes + Buffer.byteLength(seen.id)
     if (!slabs.take(size)) return false
     const { slab, at } = slabs
     const bytes = arena.slab(slab)
-    bytes.fill(0, at, at + headBytes)
-    const view = viewOf(bytes)
+    const view = arena.slabView(slab)
+    view.setUint32(at, 0)
     view.setFloat64(at + headBytes, seen.isTransient ? transientMark : seen.position, true)
     view.setFloat64(at + headBytes + 8, clock.toWall(seen.expiresAt), true)
-    text.copy(bytes, at + headBytes + fixedBytes)
+    bytes.write(seen.id, at + headBytes + fixedBytes)
     this.words.set([slab, at, 2, 0, 2, size - headBytes, 0])
     const row = messages.add(this.words, 0, EntryFlag.persistent)
     slabs.close(slab)
@@ -166,6 +165,10 @@ export class IdJournal implements BacklogOwner {
     this.context.log.deleteQueue(this.log)
     this.context.unwrittenIds?.delete(this)
     this.context.unreadIds?.remove(this)
+  }
+
+  get hasUnread(): boolean {
+    return this.unread > 0
   }
 
   /**

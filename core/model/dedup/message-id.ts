@@ -3,9 +3,13 @@
 // for the same, except that long ones are compared by SHA-256.
 
 import { createHash } from 'node:crypto'
-import { decodeHeader, deduplicationHeader, PropertyScan } from '../../shared/message/properties.ts'
-import type { FieldValue } from '../../shared/message/value.ts'
-import { integerOf } from '../../shared/message/value.ts'
+import {
+  decodeHeader,
+  deduplicationHeader,
+  PropertyScan,
+} from '../../../shared/message/properties.ts'
+import type { FieldValue } from '../../../shared/message/value.ts'
+import { integerOf } from '../../../shared/message/value.ts'
 
 const ttlHeader = new TextEncoder().encode('x-cache-ttl')
 /** Longer values are replaced by their hash. */
@@ -52,9 +56,10 @@ function textOf(field: FieldValue): string | undefined {
   if (field.type === 'A' || field.type === 'F' || field.type === 'V') return undefined
   if (field.type === 'D') return `D${field.value.scale} ${field.value.unscaled}`
   const { value } = field
-  const bytes = typeof value === 'object' ? Buffer.from(value) : Buffer.from(String(value))
-  if (bytes.length > idBytesMax) {
-    return `#${createHash('sha256').update(field.type).update(bytes).digest('base64url')}`
+  const content = typeof value === 'object' ? Buffer.from(value) : String(value)
+  if (Buffer.byteLength(content) > idBytesMax) {
+    return `#${createHash('sha256').update(field.type).update(content).digest('base64url')}`
   }
-  return field.type + (typeof value === 'object' ? bytes.toString('latin1') : String(value))
+  // With `+`, a map would enter the result into V8's table of all strings. `join` gives a flat one.
+  return [field.type, typeof content === 'string' ? content : content.toString('latin1')].join('')
 }

@@ -2,7 +2,7 @@
 // same id is in the queue. With a size or a time in the settings, an id is remembered for that time
 // or until that many others have come, even if its message has left the queue.
 
-import type { DeduplicationSettings } from '../../shared/queue-settings.ts'
+import type { DeduplicationSettings } from '../../../shared/queue-settings.ts'
 import type { JournalContext, JournalOwner } from './id-journal.ts'
 import { IdJournal, storesIds } from './id-journal.ts'
 import type { SeenId } from './id-window.ts'
@@ -87,6 +87,11 @@ export class QueueIds implements JournalOwner {
     if (seen.isTransient) return
     this.logPosition = logPosition
     this.journal?.addWithMessage(seen)
+  }
+
+  /** After a restart, an id that is still on disk could not follow its message to a new position. */
+  get hasUnread(): boolean {
+    return this.journal?.hasUnread === true
   }
 
   /** A message has a new position in the queue. */

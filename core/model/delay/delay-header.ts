@@ -1,9 +1,10 @@
 // The header `x-delay`: for how many milliseconds an exchange delays a message. Every type of value
 // is understood that the delayed-message plugin of RabbitMQ takes.
 
-import { decodeHeader, PropertyScan, withHeaders } from '../../shared/message/properties.ts'
-import type { FieldValue } from '../../shared/message/value.ts'
-import { integerOf } from '../../shared/message/value.ts'
+import type { Writer } from '../../../shared/bytes/writer.ts'
+import { decodeHeader, PropertyScan, writeWithHeaders } from '../../../shared/message/properties.ts'
+import type { FieldValue } from '../../../shared/message/value.ts'
+import { integerOf } from '../../../shared/message/value.ts'
 
 const headerName = 'x-delay'
 const headerKey = new TextEncoder().encode(headerName)
@@ -23,17 +24,18 @@ export function delayOf(bytes: Uint8Array, at: number, size: number): number {
 }
 
 /**
- * Copies the properties and marks the message as delayed already: like the plugin, by a negative
+ * Appends the properties and marks the message as delayed already: like the plugin, by a negative
  * `x-delay`.
  */
-export function withServedDelay(
+export function writeWithServedDelay(
+  writer: Writer,
   bytes: Uint8Array,
   at: number,
   size: number,
   delayMs: number,
-): Uint8Array {
+): void {
   const type = delayMs > 0x7fff_ffff ? 'l' : 'I'
-  return withHeaders(bytes, at, size, [[headerName, { type, value: -delayMs }]])
+  writeWithHeaders(writer, bytes, at, size, [[headerName, { type, value: -delayMs }]])
 }
 
 function numberIn(field: FieldValue): number {

@@ -1,6 +1,6 @@
 // Delayed messages that an operator wants delivered before their time, until it is known what has become of them.
 
-import type { EarlyResult } from '../../shared/bus/delay-commands.ts'
+import type { EarlyResult } from '../../../shared/bus/delay-commands.ts'
 
 /** Gets undefined if the message was cancelled or lost first. */
 export type EarlyListener = (result: EarlyResult | undefined) => void

@@ -9,7 +9,7 @@
 // Counts stop at their largest value. The word is logged as it is
 // (core/store/format/wal-format.ts).
 
-import { noDoubles, noInts } from '../../shared/bytes/empty.ts'
+import { noDoubles, noInts } from '../../../shared/bytes/empty.ts'
 
 /** Why a message is dead-lettered: the reasons that `x-death` gives. */
 export type DeathReason = 'expired' | 'maxlen' | 'rejected' | 'delivery_limit'

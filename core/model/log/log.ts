@@ -13,6 +13,9 @@ import type { StreamLog, StreamOwner, StreamSettings } from './stream-log.ts'
  */
 export const levelSpan: number = 2 ** 45
 
+/** In a quorum queue, the level of the messages that wait for their delivery time. */
+export const scheduledLevel = 33
+
 export function levelOf(position: number): number {
   return Math.floor(position / levelSpan)
 }
@@ -135,6 +138,8 @@ export interface Log {
    */
   beginFanOut(): void
   endFanOut(): void
+  /** While this is false, nobody waits for what is enqueued, so the log may sync it later, with other records. */
+  isAwaited: boolean
   /**
    * A crash leaves all or nothing of what queues log until `endAtomic`, if that fits into a block of 1 MiB. The bytes
    * of a large first message do not count. What goes to streams is on disk before the rest. Calls may be nested.
@@ -149,7 +154,7 @@ export interface Log {
   /** The message at `position` is about to be settled since it has moved on, so its file must outlast that record. */
   noteMove(log: QueueLog, position: number): void
   /**
-   * Logs the delivery history of a message (core/log/delivery-history.ts), which is kept until the
+   * Logs the delivery history of a message (core/model/log/delivery-history.ts), which is kept until the
    * message is settled.
    */
   logHistory(log: QueueLog, position: number, word: number): void
@@ -160,6 +165,8 @@ export interface Log {
   readonly tracksDeliveries: boolean
   /** As `logHistory`, for a delivery that must not leave before this is committed. */
   logDelivery(log: QueueLog, position: number, word: number): void
+  /** A queue begins to call `logDelivery`. Messages below `position` may have been delivered without that. */
+  trackFrom(log: QueueLog, position: number): void
   /** As `barrier`, for the deliveries that were logged so far. */
   deliveryBarrier(): number
   /**
@@ -215,6 +222,7 @@ export interface Log {
 
 /** The log of a node without storage. It counts positions and keeps nothing. */
 export class MemoryLog implements Log {
+  isAwaited = true
   readonly tracksDeliveries: boolean = false
   committedUpTo: number
   private appended: number
@@ -241,6 +249,7 @@ export class MemoryLog implements Log {
       appendBatch: () => ++this.appended,
       writer: () => 1,
       storeOffset: () => {},
+      storeSequence: () => {},
       removeOffset: () => {},
       configure: () => {},
       openCursor: () => ({ allow: () => {}, permit: () => {}, close: () => {} }),
@@ -311,6 +320,8 @@ export class MemoryLog implements Log {
   }
 
   logDelivery(): void {}
+
+  trackFrom(): void {}
 
   deliveryBarrier(): number {
     return 0

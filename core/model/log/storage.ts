@@ -1,9 +1,9 @@
 // The storage of a shard, as the shard sees it: a log for new messages, and the messages that were in it
 // before the node was started.
 
-import type { Log } from '../log/log.ts'
-import { MemoryLog } from '../log/log.ts'
-import type { ShardMemory } from './shard-memory.ts'
+import type { ShardMemory } from '../message/shard-memory.ts'
+import type { Log } from './log.ts'
+import { MemoryLog } from './log.ts'
 
 /** The queues that the log does not know yet, since they are not loaded (see QueueTable). */
 export interface UnloadedQueues {

@@ -1,9 +1,9 @@
 // What streams need of the log that stores them. Messages are appended as to the log of queues, and
 // read by cursors, one for each consumer.
 
-import type { StreamEnd } from '../../shared/stream/chunk.ts'
-import type { OffsetSpec } from '../../shared/stream/log-cursor.ts'
-import type { PublishingId } from '../../shared/stream/publishing-id.ts'
+import type { StreamEnd } from '../../../shared/stream/chunk.ts'
+import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
+import type { PublishingId } from '../../../shared/stream/publishing-id.ts'
 
 /** Limits of a stream; undefined: there is none. */
 export interface StreamSettings {
@@ -12,6 +12,8 @@ export interface StreamSettings {
   readonly segmentBytesMax: number
   /** Size of the Bloom filter that each chunk has, so that readers with a filter can skip it. */
   readonly filterBytes: number
+  /** The offset of the first message; undefined: 0. It counts only while the stream has no files. */
+  readonly initialOffset?: number
 }
 
 /** What the log tells a stream. */
@@ -58,6 +60,8 @@ export interface CursorOptions {
   readonly matchUnfiltered: boolean
 }
 
+export const copyWriter = -1
+
 /** The log of one stream. The positions that it returns are those of the shard's log. */
 export interface StreamLog {
   /** The folder of the stream's files, for gateways that read them; empty if there are none. */
@@ -71,7 +75,7 @@ export interface StreamLog {
    * Appends a batch that came by the stream protocol, as it is. `words[e..]` is an entry whose body
    * contains the batch (for its properties, see Record.streamPublish); the first `skipped` bytes of
    * the body are left out. With `writer` 0 there is no deduplication, else `sequence` is the last
-   * publishing id.
+   * publishing id. With `copyWriter` the batch is a chunk that a migration copies (shared/stream/copy.ts).
    */
   appendBatch(
     words: Int32Array,
@@ -85,6 +89,7 @@ export interface StreamLog {
   /** The number by which the next `appendBatch` knows a publisher reference, from 1 on. */
   writer(reference: string): number
   storeOffset(name: string, offset: number): void
+  storeSequence(reference: string, sequence: PublishingId): void
   removeOffset(name: string): void
   configure(settings: StreamSettings): void
   openCursor(options: CursorOptions, owner: CursorOwner): StreamCursor

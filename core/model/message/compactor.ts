@@ -1,11 +1,11 @@
 // Moves messages out of slabs that are almost empty. A slab can be used again only when no message
 // is left in it, so without this a few old messages could occupy all of the memory.
 
-import type { Arena } from '../../shared/bus/arena.ts'
-import { slabBytes } from '../../shared/bus/arena.ts'
-import type { SlabReclaimer } from '../../shared/bus/slab-reclaimer.ts'
-import type { SlabWriter } from '../../shared/bus/slab-writer.ts'
-import { copyBytes } from '../../shared/bytes/copy.ts'
+import type { Arena } from '../../../shared/bus/arena.ts'
+import { slabBytes } from '../../../shared/bus/arena.ts'
+import type { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
+import type { SlabWriter } from '../../../shared/bus/slab-writer.ts'
+import { copyBytes } from '../../../shared/bytes/copy.ts'
 import type { MessageTable } from './message-table.ts'
 
 /** A pass starts when so many more slabs are in use than after the last one (64 MiB). */

@@ -5,17 +5,17 @@
 // Most messages die once and have no `x-death`. Their properties are copied as bytes around the new
 // headers, without decoding. For a message that has died before, only `x-death` is decoded.
 
-import { Reader } from '../../shared/bytes/reader.ts'
-import { shortstrBytes } from '../../shared/bytes/utf8.ts'
-import { viewOf } from '../../shared/bytes/view.ts'
-import { Writer, writeU16, writeU32 } from '../../shared/bytes/writer.ts'
-import { ReplyCode } from '../../shared/errors.ts'
-import { FieldTag, readValue, skipValue, writeValue } from '../../shared/message/field-table.ts'
-import { hasPacketIdKey } from '../../shared/message/native-part.ts'
-import { PropertyFlag, PropertyScan, withHeaders } from '../../shared/message/properties.ts'
-import type { FieldTable, FieldValue } from '../../shared/message/value.ts'
-import { fieldOf, longField } from '../../shared/message/value.ts'
-import { furtherKeysOf } from './further-keys.ts'
+import { Reader } from '../../../shared/bytes/reader.ts'
+import { shortstrBytes } from '../../../shared/bytes/utf8.ts'
+import { viewOf } from '../../../shared/bytes/view.ts'
+import { Writer, writeU16, writeU32 } from '../../../shared/bytes/writer.ts'
+import { ReplyCode } from '../../../shared/errors.ts'
+import { FieldTag, readValue, skipValue, writeValue } from '../../../shared/message/field-table.ts'
+import { furtherKeysOf } from '../../../shared/message/further-keys.ts'
+import { hasPacketIdKey } from '../../../shared/message/native-part.ts'
+import { PropertyFlag, PropertyScan, writeWithHeaders } from '../../../shared/message/properties.ts'
+import type { FieldTable, FieldValue } from '../../../shared/message/value.ts'
+import { fieldOf, longField } from '../../../shared/message/value.ts'
 
 /** One earlier death of a message, as `x-death` tells it. */
 export interface PastDeath {
@@ -81,17 +81,10 @@ export class DeathEntry {
     diedBefore: boolean,
   ): void {
     const { writer } = this
-    this.source = source
-    this.keyAt = at + 1 + (source[at] as number) + 1
-    this.keyEnd = this.keyAt + (source[this.keyAt - 1] as number)
     const extraAt = at + sizes.exchangeAndKey
     const propsAt = extraAt + sizes.extra
     this.scan.scan(source, propsAt, sizes.props)
-    writer.at = 0
-    this.writeKeys(target)
-    this.exchangeAndKeySize = writer.at
-    this.writeExtra(target, extraAt, sizes.extra)
-    this.extraSize = writer.at - this.exchangeAndKeySize
+    this.writeAddress(source, at, extraAt, sizes.extra, target)
     const exchange = Buffer.from(source.buffer, source.byteOffset + at + 1, source[at] as number)
     const keys = this.recordedKeys(extraAt, sizes.extra)
     this.writeProps(propsAt, sizes.props, exchange, keys, queue, reason, seconds, diedBefore)
@@ -111,29 +104,35 @@ export class DeathEntry {
     keepDeaths: boolean,
   ): void {
     const { writer } = this
-    this.source = source
-    this.keyAt = at + 1 + (source[at] as number) + 1
-    this.keyEnd = this.keyAt + (source[this.keyAt - 1] as number)
     const extraAt = at + sizes.exchangeAndKey
     const propsAt = extraAt + sizes.extra
-    writer.at = 0
-    this.writeKeys(target)
-    this.exchangeAndKeySize = writer.at
-    this.writeExtra(target, extraAt, sizes.extra)
-    this.extraSize = writer.at - this.exchangeAndKeySize
+    this.writeAddress(source, at, extraAt, sizes.extra, target)
     const dropped = keepDeaths ? none : ['x-death', ...firstKeys, ...lastKeys]
-    const props = withHeaders(source, propsAt, sizes.props, [], dropped)
-    writer.raw(props)
-    this.propsSize = props.length
+    writeWithHeaders(writer, source, propsAt, sizes.props, [], dropped)
+    this.propsSize = writer.at - this.exchangeAndKeySize - this.extraSize
     this.bytes = writer.bytes
     this.deaths.length = 0
   }
 
-  private writeKeys(target: DeathTarget): void {
+  /** Begins a head with all that comes before the properties. */
+  private writeAddress(
+    source: Uint8Array,
+    at: number,
+    extraAt: number,
+    extraSize: number,
+    target: DeathTarget,
+  ): void {
     const { writer } = this
+    this.source = source
+    this.keyAt = at + 1 + (source[at] as number) + 1
+    this.keyEnd = this.keyAt + (source[this.keyAt - 1] as number)
+    writer.at = 0
     writer.shortstr(target.exchange)
     if (target.routingKey !== undefined) writer.shortstr(target.routingKey)
-    else writer.raw(this.source.subarray(this.keyAt - 1, this.keyEnd))
+    else writer.range(source, this.keyAt - 1, this.keyEnd)
+    this.exchangeAndKeySize = writer.at
+    this.writeExtra(target, extraAt, extraSize)
+    this.extraSize = writer.at - this.exchangeAndKeySize
   }
 
   /**
@@ -143,13 +142,13 @@ export class DeathEntry {
   private writeExtra(target: DeathTarget, at: number, size: number): void {
     if (size === 0) return
     if (target.routingKey === undefined && !hasPacketIdKey(this.source, at, size)) {
-      this.writer.raw(this.source.subarray(at, at + size))
+      this.writer.range(this.source, at, at + size)
       return
     }
     const keysEnd = endOfKeys(this.source, at)
     if (keysEnd === at + size) return
     this.writer.u8(0)
-    this.writer.raw(this.source.subarray(keysEnd, at + size))
+    this.writer.range(this.source, keysEnd, at + size)
   }
 
   /** The further keys that `x-death` may show: those of CC, not those of BCC. */
@@ -175,7 +174,7 @@ export class DeathEntry {
     const { writer, scan, source } = this
     const flagsAt = writer.at
     const flags = viewOf(source).getUint16(at)
-    writer.raw(source.subarray(at, scan.headersSlotAt))
+    writer.range(source, at, scan.headersSlotAt)
     const sizeAt = writer.reserve(4)
     const past = this.copyHeaders(diedBefore)
     this.deaths.length = 0
@@ -187,10 +186,10 @@ export class DeathEntry {
     this.writeNames(lastNames, reason, queue, exchange)
     writeU32(writer.bytes, sizeAt, writer.at - sizeAt - 4)
     const tail = scan.headersSlotAt + scan.headersSize
-    if (scan.expirationAt < 0) writer.raw(source.subarray(tail, at + size))
+    if (scan.expirationAt < 0) writer.range(source, tail, at + size)
     else {
-      writer.raw(source.subarray(tail, scan.expirationAt - 1))
-      writer.raw(source.subarray(scan.expirationAt + scan.expirationSize, at + size))
+      writer.range(source, tail, scan.expirationAt - 1)
+      writer.range(source, scan.expirationAt + scan.expirationSize, at + size)
     }
     writeU16(writer.bytes, flagsAt, (flags | PropertyFlag.headers) & ~PropertyFlag.expiration)
   }
@@ -212,13 +211,13 @@ export class DeathEntry {
       const next = skipValue(view, valueAt, end, ReplyCode.FRAME_ERROR, 1)
       const kind = deathHeader(source, at)
       if (kind !== 'other' && !(kind === 'first' && diedBefore)) {
-        if (at > from) writer.raw(source.subarray(from, at))
+        if (at > from) writer.range(source, from, at)
         from = next
         if (kind === 'history' && diedBefore) past = arrayAt(this.reader(valueAt))
       }
       at = next
     }
-    if (end > from) writer.raw(source.subarray(from, end))
+    if (end > from) writer.range(source, from, end)
     return past
   }
 

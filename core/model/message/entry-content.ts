@@ -1,9 +1,9 @@
 // Copies a message out of its slabs and decodes it, for those who look at messages.
 
-import type { Arena } from '../../shared/bus/arena.ts'
-import type { MessageContent } from '../../shared/bus/message-content.ts'
-import { viewOf } from '../../shared/bytes/view.ts'
-import { decodeProperties } from '../../shared/message/properties.ts'
+import type { Arena } from '../../../shared/bus/arena.ts'
+import type { MessageContent } from '../../../shared/bus/message-content.ts'
+import { viewOf } from '../../../shared/bytes/view.ts'
+import { decodeProperties } from '../../../shared/message/properties.ts'
 import { EntrySource } from './entry-source.ts'
 
 /** The message whose entry words are at `words[e..]`, with at most `bytes` of its body. */

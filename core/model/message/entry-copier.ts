@@ -1,10 +1,10 @@
 // Copies messages into slabs of this shard, from those of another shard or from a file.
 
-import type { Arena } from '../../shared/bus/arena.ts'
-import type { SlabWriter } from '../../shared/bus/slab-writer.ts'
-import { entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
-import { copyViewed } from '../../shared/bytes/copy.ts'
-import { viewOf } from '../../shared/bytes/view.ts'
+import type { Arena } from '../../../shared/bus/arena.ts'
+import type { SlabWriter } from '../../../shared/bus/slab-writer.ts'
+import { entryWords, extentsMax, extentWords } from '../../../shared/bus/wire.ts'
+import { copyViewed } from '../../../shared/bytes/copy.ts'
+import { viewOf } from '../../../shared/bytes/view.ts'
 import { EntrySource } from './entry-source.ts'
 
 /**
@@ -93,8 +93,7 @@ export class EntryCopier {
     if (prefix > this.arena.slabBytes) return false
     // Without this check, a large body would be copied in part and in vain, again and again, until
     // there is enough memory.
-    const slabsLeft = this.arena.slabCount - this.arena.used()
-    if (this.slabs.slabsFor(prefix, body) > slabsLeft) return false
+    if (this.slabs.slabsFor(prefix, body) > this.arena.left()) return false
     if (!this.slabs.takeSome(prefix, body)) return false
     words[0] = this.slabs.slab
     words[1] = this.slabs.at

@@ -1,11 +1,11 @@
 // Reads the bytes of an entry in order, whether they are in one slab or spread over several
 // extents. Used to copy it to another shard's slabs or to the disk.
 
-import type { Arena } from '../../shared/bus/arena.ts'
-import { entryWords, extentWords } from '../../shared/bus/wire.ts'
-import { copyViewed } from '../../shared/bytes/copy.ts'
-import type { ByteView } from '../../shared/bytes/view.ts'
-import { viewOf } from '../../shared/bytes/view.ts'
+import type { Arena } from '../../../shared/bus/arena.ts'
+import { entryWords, extentWords } from '../../../shared/bus/wire.ts'
+import { copyViewed } from '../../../shared/bytes/copy.ts'
+import type { ByteView } from '../../../shared/bytes/view.ts'
+import { viewOf } from '../../../shared/bytes/view.ts'
 
 export class EntrySource {
   private readonly arena: Arena

@@ -1,9 +1,9 @@
 // Copies a message and changes some of its headers.
 
-import type { Arena } from '../../shared/bus/arena.ts'
-import { EntryFlag, entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
-import { withHeaders } from '../../shared/message/properties.ts'
-import type { FieldTable } from '../../shared/message/value.ts'
+import type { Arena } from '../../../shared/bus/arena.ts'
+import { EntryFlag, entryWords, extentsMax, extentWords } from '../../../shared/bus/wire.ts'
+import { withHeaders } from '../../../shared/message/properties.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
 import type { EntryCopier } from './entry-copier.ts'
 import type { MessageTable } from './message-table.ts'
 

@@ -2,11 +2,11 @@
 // each, which says where. A message that is in several queues has one row and a count of its
 // holders. The bytes can be reused when the last holder has released it.
 
-import type { Arena } from '../../shared/bus/arena.ts'
-import type { SlabReclaimer } from '../../shared/bus/slab-reclaimer.ts'
-import { EntryFlag, entryWords, extentWords } from '../../shared/bus/wire.ts'
-import { idleCapacityMax } from '../../shared/bytes/empty.ts'
-import { readTimestamp } from '../../shared/message/timestamp.ts'
+import type { Arena } from '../../../shared/bus/arena.ts'
+import type { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
+import { EntryFlag, entryWords, extentWords } from '../../../shared/bus/wire.ts'
+import { idleCapacityMax } from '../../../shared/bytes/empty.ts'
+import { readTimestamp } from '../../../shared/message/timestamp.ts'
 
 const firstCapacity = 1024
 
@@ -151,14 +151,19 @@ export class MessageTable {
     )
   }
 
+  /** Where the properties begin in the message's slab. */
+  propsAt(row: number): number {
+    return (
+      (this.at[row] as number) +
+      (this.exchangeAndKeySize[row] as number) +
+      (this.extraSize[row] as number)
+    )
+  }
+
   /** The property `timestamp` of a message, in seconds since 1970; 0: it has none. */
   timestampOf(row: number): number {
     if ((this.propsSize[row] as number) === 0) return 0
-    const keysSize = (this.exchangeAndKeySize[row] as number) + (this.extraSize[row] as number)
-    return readTimestamp(
-      this.arena.slab(this.slab[row] as number),
-      (this.at[row] as number) + keysSize,
-    )
+    return readTimestamp(this.arena.slab(this.slab[row] as number), this.propsAt(row))
   }
 
   slabBytesOf(slab: number): Buffer {

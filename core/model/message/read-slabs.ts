@@ -2,8 +2,8 @@
 // can take memory to free that again: a dead letter is copied before it leaves its queue, and in a cluster the
 // acknowledgements of a node wait behind its publishes. So reads leave a reserve.
 
-import type { Arena } from '../../shared/bus/arena.ts'
-import { SlabWriter } from '../../shared/bus/slab-writer.ts'
+import type { Arena } from '../../../shared/bus/arena.ts'
+import { SlabWriter } from '../../../shared/bus/slab-writer.ts'
 
 /** Reads go on while less than this share of the arena is used. Beyond it, nothing that frees memory may wait for one. */
 export const readableShare = 0.75
@@ -31,12 +31,12 @@ export class ReadSlabs {
     const { arena } = this
     // In a small container, the arena is larger than the memory.
     const room = Math.max(roomSlabsMin, arena.criticalRoomBytes() / arena.slabBytes)
-    const slabs = Math.min(arena.slabCount, room)
+    const slabs = Math.min(arena.usable(), room)
     const reserve = Math.min(reserveSlabsMax, (1 - readableShare) * slabs)
     let held = bytesToCopy / arena.slabBytes
     if (arena.used() + held < slabs - reserve) return true
     // If publishers have filled the arena, consumers have to go on all the same.
-    for (let slab = arena.slabCount - 1; slab >= 0 && held < reserve; slab--)
+    for (let slab = arena.usable() - 1; slab >= 0 && held < reserve; slab--)
       if (arena.owner(slab) === owner) held++
     return held < reserve
   }

@@ -1,12 +1,12 @@
 // Where a shard keeps its messages: their bytes lie in slabs of the arena, and a table has a row for each
 // message.
 
-import type { ArenaMemory } from '../../shared/bus/arena.ts'
-import { Arena } from '../../shared/bus/arena.ts'
-import { SlabReclaimer } from '../../shared/bus/slab-reclaimer.ts'
-import { SlabWriter } from '../../shared/bus/slab-writer.ts'
-import { MessageTable } from '../message/message-table.ts'
-import { ReadSlabs } from '../message/read-slabs.ts'
+import type { ArenaMemory } from '../../../shared/bus/arena.ts'
+import { Arena } from '../../../shared/bus/arena.ts'
+import { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
+import { SlabWriter } from '../../../shared/bus/slab-writer.ts'
+import { MessageTable } from './message-table.ts'
+import { ReadSlabs } from './read-slabs.ts'
 
 export interface ShardMemory {
   readonly shard: number

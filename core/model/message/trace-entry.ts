@@ -2,21 +2,21 @@
 // the message. What else there is to know about the message stands in the headers of the copy, with
 // the names and types that RabbitMQ 4 gives them.
 
-import { DecodeError } from '../../shared/bytes/decode-error.ts'
-import { viewOf } from '../../shared/bytes/view.ts'
-import { Writer, writeU32 } from '../../shared/bytes/writer.ts'
-import { FieldTag, skipValue, writeValue } from '../../shared/message/field-table.ts'
-import type { BasicProperties } from '../../shared/message/properties.ts'
+import { DecodeError } from '../../../shared/bytes/decode-error.ts'
+import { viewOf } from '../../../shared/bytes/view.ts'
+import { Writer, writeU32 } from '../../../shared/bytes/writer.ts'
+import { FieldTag, skipValue, writeValue } from '../../../shared/message/field-table.ts'
+import { furtherKeysOf } from '../../../shared/message/further-keys.ts'
+import type { BasicProperties } from '../../../shared/message/properties.ts'
 import {
   decodeHeaders,
   decodeProperties,
   PropertyFlag,
   PropertyScan,
-} from '../../shared/message/properties.ts'
-import type { FieldTable, FieldValue } from '../../shared/message/value.ts'
-import { fieldOf, textField } from '../../shared/message/value.ts'
+} from '../../../shared/message/properties.ts'
+import type { FieldTable, FieldValue } from '../../../shared/message/value.ts'
+import { fieldOf, textField } from '../../../shared/message/value.ts'
 import type { EntryHead } from './entry-copier.ts'
-import { furtherKeysOf } from './further-keys.ts'
 
 export const traceExchange = 'amq.rabbitmq.trace'
 
@@ -76,13 +76,13 @@ export class TraceEntry implements EntryHead {
     const keyAt = at + 1 + (bytes[at] as number)
     const extraAt = at + (words[e + 2] as number)
     const extraSize = words[e + 3] as number
-    const key = bytes.toString('utf8', keyAt + 1, extraAt)
-    const keys = [key, ...furtherKeysOf(bytes, extraAt, extraSize)]
+    const key = { type: 'S', value: bytes.subarray(keyAt + 1, extraAt) } as const
+    const keys = [key, ...furtherKeysOf(bytes, extraAt, extraSize).map(textField)]
     writer.at = this.exchangeAndKeySize
     writer.u16(PropertyFlag.headers)
     const sizeAt = writer.reserve(4)
     writeEntry(writer, 'exchange_name', textField(bytes.toString('utf8', at + 1, keyAt)))
-    writeEntry(writer, 'routing_keys', { type: 'A', value: keys.map(textField) })
+    writeEntry(writer, 'routing_keys', { type: 'A', value: keys })
     for (const [name, value] of more) writeEntry(writer, name, value)
     this.writeProperties(bytes, extraAt + extraSize, words[e + 4] as number)
     writeU32(writer.bytes, sizeAt, writer.at - sizeAt - 4)

@@ -1,13 +1,13 @@
 // What a trace has to know of a message: whether its filter lets the message pass, and what tells the
 // message apart from others on every shard that sees it.
 
-import type { Arena } from '../../shared/bus/arena.ts'
-import type { TraceFilter } from '../../shared/bus/trace-commands.ts'
-import type { BasicProperties } from '../../shared/message/properties.ts'
-import { fieldOf } from '../../shared/message/value.ts'
-import { hashBytes, hashText, mixHash } from '../../shared/placement.ts'
+import type { Arena } from '../../../shared/bus/arena.ts'
+import type { TraceFilter } from '../../../shared/bus/trace-commands.ts'
+import { furtherKeysOf } from '../../../shared/message/further-keys.ts'
+import type { BasicProperties } from '../../../shared/message/properties.ts'
+import { fieldOf } from '../../../shared/message/value.ts'
+import { hashBytes, hashText, mixHash } from '../../../shared/placement.ts'
 import { readContent } from './entry-content.ts'
-import { furtherKeysOf } from './further-keys.ts'
 
 /** A body is told apart by so many of its first bytes, and by its size. */
 const comparedBytes = 4096

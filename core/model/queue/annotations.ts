@@ -2,11 +2,11 @@
 // of the outcome `modified`). The message is copied with these headers. They are also logged by
 // position, so that it gets them again when it is read back from disk.
 
-import { Reader } from '../../shared/bytes/reader.ts'
-import { Writer } from '../../shared/bytes/writer.ts'
-import { ReplyCode } from '../../shared/errors.ts'
-import { readTable, writeTable } from '../../shared/message/field-table.ts'
-import type { FieldTable } from '../../shared/message/value.ts'
+import { Reader } from '../../../shared/bytes/reader.ts'
+import { Writer } from '../../../shared/bytes/writer.ts'
+import { ReplyCode } from '../../../shared/errors.ts'
+import { readTable, writeTable } from '../../../shared/message/field-table.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
 import type { Log, QueueLog } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 

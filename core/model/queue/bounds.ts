@@ -8,9 +8,9 @@
 // many messages is enough (expiry-runs.ts). All other times are in an index by position
 // (expiry-index.ts).
 
-import { EntryFlag } from '../../shared/bus/wire.ts'
-import { expirationOf } from '../../shared/message/expiration.ts'
-import type { QueueSettings } from '../../shared/queue-settings.ts'
+import { EntryFlag } from '../../../shared/bus/wire.ts'
+import { expirationOf } from '../../../shared/message/expiration.ts'
+import type { QueueSettings } from '../../../shared/queue-settings.ts'
 import type { DeathReason } from '../log/delivery-history.ts'
 import { levelSpan } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
@@ -19,21 +19,26 @@ import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
 import type { ExpiryOwner } from './expiry-index.ts'
 import { ExpiryIndex, pauseMs } from './expiry-index.ts'
 import { ExpiryRuns } from './expiry-runs.ts'
+import type { DelayedPart } from './length-limit.ts'
 import { LengthLimit, limitsLength } from './length-limit.ts'
 import type { ReadyList } from './ready-list.ts'
 import type { WaitingList } from './waiting-list.ts'
 import { notThere, removedOnDisk } from './waiting-list.ts'
 
 /** What this file needs of the queue. */
-export interface BoundedQueue {
+export interface BoundedQueue extends DelayedPart {
   readonly settings: QueueSettings
   readonly ready: WaitingList
-  /** The messages in `ready` that have the lowest priority; all, in a queue without priorities. */
+  /** The messages in `ready` of level 0; all, in a queue without priorities. */
   readonly lowest: ReadyList
+  /** The lists of all levels, in no order. */
+  lists(): readonly ReadyList[]
   /**
    * Whether the queue has no message at all: none waits, is unsettled, or is being dead-lettered.
    */
   isIdle(): boolean
+  /** Puts the first delayed message among the others. False if that is not possible yet: the queue is woken when it is. */
+  endFirstDelay(): boolean
   /** Dead letters that stay in the queue until others have them. */
   keptCount(): number
   /** Dead-letters or drops a message that was taken out of `ready`. */
@@ -137,7 +142,8 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     const counted = this.limit?.countsBytes === true
     const bytes = counted ? this.limit?.bytes : undefined
     const known = settings.bytesMax === undefined ? 0 : bytes
-    this.limit = new LengthLimit(settings, known ?? this.queue.ready.bytes(this.context.messages))
+    const { context, queue } = this
+    this.limit = new LengthLimit(settings, known ?? queue.ready.bytes(context.messages), queue)
     this.enforce()
   }
 
@@ -256,10 +262,15 @@ export class Bounds implements ExpiryOwner, TimerOwner {
       this.expiry.show(position)
       if (at < this.frontDue) this.armFront(at)
     }
+    this.entered(row)
+    return false
+  }
+
+  /** The message of `row` counts for the limit in bytes from now on. */
+  entered(row: number): void {
     if (this.limit?.countsBytes === true) {
       this.limit.bytes += this.context.messages.bodySize[row] as number
     }
-    return false
   }
 
   /** A message is on disk only again, where the length limit may have passed already. */
@@ -290,14 +301,14 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     if (position < levelSpan && this.runs.isUsed()) this.runs.gone(position)
   }
 
-  /** After a restart: the message at `position` expires at the wall-clock time `wallAt`. */
-  restoreExpiry(position: number, wallAt: number): void {
+  /** After a restart: the message at `position` expires at the wall-clock time `wallAt`, but only while it `isWaiting`. */
+  restoreExpiry(position: number, wallAt: number, isWaiting: boolean): void {
     const { clock } = this.context
     // If the wall clock was set back meanwhile, a message must not live longer than its TTL.
     const latest = clock.now + (this.queue.settings.declaredTtlMs ?? never)
     // 0 would mean "never", and what expired while the node was down has to expire now.
     const at = Math.max(1, Math.min(latest, clock.fromWall(wallAt)))
-    this.expiry.set(position, at, true)
+    this.expiry.set(position, at, isWaiting)
   }
 
   /** Messages were read back from disk. Now their real sizes are known, in place of estimates. */
@@ -353,8 +364,10 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     let left = this.dropTimer < 0 ? dropsMax : 1
     while (limit.isOver(ready.size(), doubtful)) {
       if (left-- === 0) return this.dropMoreSoon()
+      // As in RabbitMQ, delayed messages go last.
+      if (ready.isEmpty() && !queue.endFirstDelay()) return
       if (!ready.take()) {
-        if (this.dropStored(limit)) continue
+        if (ready.isEmpty() || this.dropStored(limit)) continue
         queue.fetch()
         return
       }
@@ -447,38 +460,50 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     return 1 + late.length / 2
   }
 
-  /** Lets expired messages at the front die, at most `sliceMax`. The others are next in turn. */
+  /** Lets expired messages at the front of each level die, at most `sliceMax`. The others are next in turn. */
   expireFront(): number {
     this.armFront(never)
     this.isFrontLate = false
-    const { lowest } = this.queue
     let done = 0
-    while (lowest.size() > 0) {
-      if (done >= sliceMax) {
+    for (const list of this.queue.lists()) {
+      if (!this.isFrontLate) done += this.expireFrontOf(list, sliceMax - done)
+    }
+    return done + 1
+  }
+
+  private expireFrontOf(list: ReadyList, most: number): number {
+    let done = 0
+    while (list.size() > 0) {
+      if (done >= most) {
         this.expireFrontIn(0)
         break
       }
-      if (lowest.first() < 0) {
-        const deaths = this.expireStored()
+      if (list.first() < 0) {
+        const deaths = this.expireStored(list)
         if (deaths === 0) break
         done += deaths
         continue
       }
-      const position = lowest.firstPosition()
+      const position = list.firstPosition()
       if (!this.isLate(position)) {
-        this.armFront(this.timeOf(position))
+        this.watchFront(position)
         break
       }
       if (this.queue.wouldOvertakeDeadLetter(position)) {
         this.expireFrontIn(diskWaitMs)
         break
       }
-      lowest.take()
-      this.left(lowest.takenRow)
-      this.queue.die(lowest.takenRow, position, 'expired')
+      list.take()
+      this.left(list.takenRow)
+      this.queue.die(list.takenRow, position, 'expired')
       done++
     }
-    return done + 1
+    return done
+  }
+
+  /** The times of other levels than 0 are in the index, which has timers of its own. */
+  private watchFront(position: number): void {
+    if (position < levelSpan) this.armFront(this.timeOf(position))
   }
 
   private expireFrontIn(ms: number): void {
@@ -487,18 +512,16 @@ export class Bounds implements ExpiryOwner, TimerOwner {
   }
 
   /** `expireFront` for messages on disk only. Returns how many have died. */
-  private expireStored(): number {
-    const { queue } = this
-    const { stored } = queue.lowest
+  private expireStored({ stored }: ReadyList): number {
     let deaths = 0
     let position = this.nextStored(stored.diskFrom)
-    while (deaths < sliceMax && position < levelSpan && this.isLate(position)) {
+    while (deaths < sliceMax && position < stored.to && this.isLate(position)) {
       this.expired(position)
       deaths++
       position = this.nextStored(position + 1)
     }
     stored.skipTo(Math.min(position, stored.to))
-    if (deaths === 0 && position < levelSpan) this.armFront(this.timeOf(position))
+    if (deaths === 0) this.watchFront(position)
     return deaths
   }
 

@@ -1,7 +1,8 @@
 // What a shard knows of a consumer, and the order in which the consumers of a queue are served.
 
-import type { Lane } from '../../shared/bus/lane.ts'
-import type { FieldTable } from '../../shared/message/value.ts'
+import type { TimeoutResponse } from '../../../shared/bus/control.ts'
+import type { Lane } from '../../../shared/bus/lane.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
 import type { DeathReason } from '../log/delivery-history.ts'
 import type { DeliveryBudget } from './delivery-budget.ts'
 import type { DeliveryHolder, QueueEnd } from './delivery-holder.ts'
@@ -34,6 +35,8 @@ export const Block = {
   closing: 512,
   /** Its unsettled deliveries take too much of the memory (delivery-memory.ts). */
   memory: 1024,
+  /** It has held deliveries for too long, and has not reacted since (requests/delivery-timeouts.ts). */
+  timeout: 2048,
 } as const
 
 /** The ring from this shard to one gateway thread. */
@@ -87,6 +90,7 @@ export interface ConsumerOptions {
   /** Its deliveries tell the position of the message in the queue, or its offset in the stream. */
   readonly positions?: boolean
   readonly timeoutMs?: number | undefined
+  readonly onTimeout?: TimeoutResponse | undefined
   /** Those that it was registered with, which operators can look at. */
   readonly arguments?: FieldTable
 }
@@ -106,6 +110,8 @@ export class Consumer implements DeliveryHolder {
    * queue says.
    */
   readonly timeoutMs: number | undefined
+  /** Undefined, or in any other than a quorum queue: its channel is closed. */
+  readonly onTimeout: TimeoutResponse | undefined
   readonly arguments: FieldTable
   /** Only AMQP 1.0 receivers have link credit. */
   readonly link: LinkCredit | undefined
@@ -135,6 +141,7 @@ export class Consumer implements DeliveryHolder {
     this.prefetch = options.noAck ? 0 : options.prefetch
     this.priority = options.priority
     this.timeoutMs = options.timeoutMs
+    this.onTimeout = options.onTimeout
     this.arguments =
       options.arguments === undefined || options.arguments.length === 0
         ? noArguments

@@ -1,6 +1,6 @@
 // How a queue hands a dead message to dead-lettering, and hears what has become of it.
 
-import type { QueueSettings } from '../../shared/queue-settings.ts'
+import type { QueueSettings } from '../../../shared/queue-settings.ts'
 import type { DeathReason } from '../log/delivery-history.ts'
 
 /** What dead-lettering needs of the queue in which the message died. */

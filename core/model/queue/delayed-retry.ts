@@ -2,9 +2,9 @@
 // that a consumer gave back waits before it is delivered again, the longer the more often it
 // failed. The wait is not written to disk: after a restart the message can be delivered at once.
 
-import type { DelayedRetrySettings } from '../../shared/queue-settings.ts'
-import type { ShardClock } from '../time/clock.ts'
-import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
+import type { DelayedRetrySettings } from '../../../shared/queue-settings.ts'
+import type { TimerOwner } from '../time/timer-wheel.ts'
+import type { PagingContext } from './paging-context.ts'
 
 /** The queue that gets the messages back when they have waited. */
 export interface RetryQueue {
@@ -34,15 +34,15 @@ interface Retry {
 
 /** The messages of one queue that wait for their next attempt. */
 export class DelayedRetries implements TimerOwner {
-  private readonly clock: ShardClock
-  private readonly timers: TimerWheel
+  /** Size of the bodies. */
+  bytes = 0
+  private readonly context: PagingContext
   private readonly queue: RetryQueue
   /** By position. */
   private readonly waiting: Map<number, Retry>
 
-  constructor(clock: ShardClock, timers: TimerWheel, queue: RetryQueue) {
-    this.clock = clock
-    this.timers = timers
+  constructor(context: PagingContext, queue: RetryQueue) {
+    this.context = context
     this.queue = queue
     this.waiting = new Map()
   }
@@ -52,8 +52,10 @@ export class DelayedRetries implements TimerOwner {
   }
 
   add(row: number, position: number, delayMs: number): void {
-    const due = this.clock.now + delayMs
-    this.waiting.set(position, { row, due, timer: this.timers.add(due, this, position) })
+    const { clock, messages, timers } = this.context
+    const due = clock.now + delayMs
+    this.bytes += messages.bodySize[row] as number
+    this.waiting.set(position, { row, due, timer: timers.add(due, this, position) })
   }
 
   /** Visits all, in any order. `due` is a monotonic time. */
@@ -64,18 +66,30 @@ export class DelayedRetries implements TimerOwner {
   /** TimerOwner: the message at `position` has waited long enough. */
   onTimer(position: number): number {
     const found = this.waiting.get(position)
-    this.waiting.delete(position)
-    if (found !== undefined) this.queue.putBack(found.row, position)
+    if (found !== undefined) this.putBack(found.row, position)
     return 1
+  }
+
+  /** Ends the wait that has begun first. False if there is none. */
+  putBackFirst(): boolean {
+    const [first] = this.waiting
+    if (first !== undefined) this.cutShort(...first)
+    return first !== undefined
   }
 
   /** Ends all waits: the messages go back to the queue. */
   putBackAll(): void {
-    const all = [...this.waiting]
-    this.waiting.clear()
-    for (const [position, { row, timer }] of all) {
-      this.timers.cancel(timer)
-      this.queue.putBack(row, position)
-    }
+    for (const retry of [...this.waiting]) this.cutShort(...retry)
+  }
+
+  private cutShort(position: number, { row, timer }: Retry): void {
+    this.context.timers.cancel(timer)
+    this.putBack(row, position)
+  }
+
+  private putBack(row: number, position: number): void {
+    this.waiting.delete(position)
+    this.bytes -= this.context.messages.bodySize[row] as number
+    this.queue.putBack(row, position)
   }
 }

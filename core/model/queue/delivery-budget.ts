@@ -3,7 +3,7 @@
 // large message crosses the network. Confirms and small messages could wait behind them for many seconds.
 // So only a limited amount of costly deliveries is in the ring at a time, and their consumers take turns.
 
-import type { RingWriter } from '../../shared/bus/ring.ts'
+import type { RingWriter } from '../../../shared/bus/ring.ts'
 import type { UnwrittenBytes, UnwrittenLimit } from './unwritten-bytes.ts'
 
 /** Smaller properties and smaller messages are not counted. */

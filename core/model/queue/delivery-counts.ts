@@ -2,9 +2,14 @@
 // being dead-lettered, and the headers that consumers have added. All of it is logged too, so that
 // a restart does not start the count anew.
 
-import { acquiredShift, deliveredCountMax, EntryFlag, failedShift } from '../../shared/bus/wire.ts'
-import type { FieldTable } from '../../shared/message/value.ts'
-import { deliveryLimitDefault } from '../../shared/queue-settings.ts'
+import {
+  acquiredShift,
+  deliveredCountMax,
+  EntryFlag,
+  failedShift,
+} from '../../../shared/bus/wire.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import { deliveryLimitDefault } from '../../../shared/queue-settings.ts'
 import type { DeathReason } from '../log/delivery-history.ts'
 import {
   acquiredOf,
@@ -53,7 +58,8 @@ export class DeliveryCounts {
   /** The history of the message (see DeliveryHistory) after one more delivery that came back. */
   returned(position: number, failed: boolean): number {
     const word = this.history.get(position)
-    if (!this.context.log.tracksDeliveries) return returnedOnce(word, failed)
+    // A delivery from before the queue became a quorum queue was not counted in advance.
+    if (!this.context.log.tracksDeliveries || word === 0) return returnedOnce(word, failed)
     return failed ? word : withoutFailure(word)
   }
 

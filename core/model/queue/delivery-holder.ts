@@ -1,7 +1,7 @@
 // Who has got a delivery that is not settled yet: a consumer, or a client that has used
 // `basic.get`.
 
-import type { FieldTable } from '../../shared/message/value.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
 
 /** What a settled delivery needs of its queue. */
 export interface QueueEnd {

@@ -2,7 +2,7 @@
 // for the disk. So a consumer may hold only as much as is still free. One that takes all that it can gets about half
 // of the room, the next one half of the rest, and none needs to know of the others.
 
-import type { Arena } from '../../shared/bus/arena.ts'
+import type { Arena } from '../../../shared/bus/arena.ts'
 import type { Consumer } from './consumer.ts'
 import { Block } from './consumer.ts'
 import type { DeliveryHolder } from './delivery-holder.ts'

@@ -1,6 +1,6 @@
 // The last step of writing a delivery to the ring of a gateway.
 
-import { extentWords } from '../../shared/bus/wire.ts'
+import { extentWords } from '../../../shared/bus/wire.ts'
 import type { Outlet } from './consumer.ts'
 
 // HOT: once per delivery

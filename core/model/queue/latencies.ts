@@ -1,14 +1,14 @@
 // Times messages on their way through a shard, and enters that into histograms in shared memory.
 
-import type { ShardCounters } from '../../shared/bus/mail.ts'
-import { CounterTable, createCounters } from '../../shared/statistics/counter-table.ts'
+import type { ShardCounters } from '../../../shared/bus/mail.ts'
+import { CounterTable, createCounters } from '../../../shared/statistics/counter-table.ts'
 import {
   addLatency,
   LatencyColumn,
   latencyBucketOf,
   nodeLatencyLayout,
   queueLatencyLayout,
-} from '../../shared/statistics/latency.ts'
+} from '../../../shared/statistics/latency.ts'
 import type { ShardClock } from '../time/clock.ts'
 import { Sampler } from './sampler.ts'
 

@@ -1,18 +1,29 @@
 // How many messages, or bytes of bodies, may wait in a queue (x-max-length, x-max-length-bytes),
 // and what happens beyond that (x-overflow): `drop-head` drops the oldest message, `reject-publish`
-// and `reject-publish-dlx` refuse the new one. Deliveries that are not settled do not count.
+// and `reject-publish-dlx` refuse the new one. Delayed messages count, and deliveries that are not
+// settled do not.
 
-import type { QueueSettings } from '../../shared/queue-settings.ts'
+import type { QueueSettings } from '../../../shared/queue-settings.ts'
+
+/** The messages of a queue that wait for their delivery time, or for a delayed retry. */
+export interface DelayedPart {
+  delayedCount(): number
+  delayedBytes(): number
+}
+
+const nothingDelayed: DelayedPart = { delayedCount: () => 0, delayedBytes: () => 0 }
 
 export class LengthLimit {
   readonly dropsHead: boolean
-  /** Size of the waiting bodies together. Up to date only if `countsBytes`. */
+  /** Size of the bodies that wait and are not delayed. Up to date only if `countsBytes`. */
   bytes: number
   readonly countsBytes: boolean
   private readonly lengthMax: number
   private readonly bytesMax: number
+  private readonly delayed: DelayedPart
 
-  constructor(settings: QueueSettings, bytes: number) {
+  constructor(settings: QueueSettings, bytes: number, delayed: DelayedPart = nothingDelayed) {
+    this.delayed = delayed
     this.dropsHead = settings.overflow === 'drop-head'
     this.lengthMax = settings.lengthMax ?? Number.POSITIVE_INFINITY
     this.bytesMax = settings.bytesMax ?? Number.POSITIVE_INFINITY
@@ -22,7 +33,9 @@ export class LengthLimit {
 
   /** Whether `count` waiting messages are too many, even without `doubtfulBytes`. */
   isOver(count: number, doubtfulBytes: number = 0): boolean {
-    return count > this.lengthMax || this.bytes - doubtfulBytes > this.bytesMax
+    const { delayed } = this
+    if (count + delayed.delayedCount() > this.lengthMax) return true
+    return this.countsBytes && this.bytes + delayed.delayedBytes() - doubtfulBytes > this.bytesMax
   }
 
   /**
@@ -34,7 +47,7 @@ export class LengthLimit {
   }
 
   isFull(count: number, bytes: number): boolean {
-    return count + 1 > this.lengthMax || this.bytes + bytes > this.bytesMax
+    return this.isOver(count + 1, -bytes)
   }
 }
 

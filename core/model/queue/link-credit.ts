@@ -1,7 +1,7 @@
 // Credit of an AMQP 1.0 link, as its sender counts it. Counts are serial numbers of 32 bits (RFC
 // 1982): they wrap around, so two of them are compared by the sign of their difference.
 
-import { LinkFlag } from '../../shared/bus/wire.ts'
+import { LinkFlag } from '../../../shared/bus/wire.ts'
 
 /** The credit that a receiver has granted, less what the queue has used. */
 export class LinkCredit {
@@ -19,6 +19,9 @@ export class LinkCredit {
   drain: boolean
   /** The receiver has asked for the state of the link. */
   echo: boolean
+  hasBeenGranted = false
+  /** The last notice of whether the receiver is served (active-notice.ts). */
+  toldActive: boolean | undefined = undefined
 
   constructor() {
     this.deliveryCount = 0
@@ -35,6 +38,7 @@ export class LinkCredit {
   grant(deliveryCount: number, credit: number, flags: number): boolean {
     const left = (deliveryCount + credit - this.deliveryCount) | 0
     this.credit = Math.max(left, 0)
+    this.hasBeenGranted = true
     this.drain = (flags & LinkFlag.drain) !== 0
     if ((flags & LinkFlag.echo) !== 0) this.echo = true
     return this.drain || this.echo

@@ -7,8 +7,8 @@
 // are set aside, the queue waits.
 
 import { createHash } from 'node:crypto'
-import { encodeUtf8 } from '../../shared/bytes/utf8.ts'
-import { decodeHeader, PropertyScan } from '../../shared/message/properties.ts'
+import { encodeUtf8 } from '../../../shared/bytes/utf8.ts'
+import { decodeHeader, PropertyScan } from '../../../shared/message/properties.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { Consumer, ConsumerRing } from './consumer.ts'
 import type { DeliveryHolder } from './delivery-holder.ts'
@@ -113,10 +113,7 @@ export class MessageGroups {
     const { messages, scan } = this
     const size = messages.propsSize[row] as number
     const bytes = messages.slabBytesOf(messages.slab[row] as number)
-    const at =
-      (messages.at[row] as number) +
-      (messages.exchangeAndKeySize[row] as number) +
-      (messages.extraSize[row] as number)
+    const at = messages.propsAt(row)
     scan.scan(bytes, at, size)
     const field = decodeHeader(scan, bytes, this.header)
     if (field === undefined) return undefined

@@ -1,10 +1,14 @@
 // A classic or quorum queue. Messages wait in order, consumers take turns, and a message is gone
 // once it is acknowledged. How it keeps its messages is in queue-messages.ts.
 
-import { EntryFlag, Outcome } from '../../shared/bus/wire.ts'
-import type { FieldTable } from '../../shared/message/value.ts'
-import type { QueueSettings } from '../../shared/queue-settings.ts'
+import { EntryFlag, Outcome } from '../../../shared/bus/wire.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import type { QueueSettings } from '../../../shared/queue-settings.ts'
+import { deliveryTimeOfEntry } from '../delay/delivery-time.ts'
 import type { DeathReason } from '../log/delivery-history.ts'
+import { levelSpan } from '../log/log.ts'
+import { tellWhetherActive } from './active-notice.ts'
+import { ClassicFailures } from './classic-failures.ts'
 import type { ConsumerChannel } from './consumer.ts'
 import { Block, Consumer, ConsumerRing } from './consumer.ts'
 import { deadLettersRefused } from './death.ts'
@@ -21,6 +25,8 @@ import type { QueueContext } from './queue-context.ts'
 import { QueueCounts } from './queue-counts.ts'
 import type { HoldingQueue } from './queue-messages.ts'
 import { QueueMessages } from './queue-messages.ts'
+import { dueLevel } from './quorum-levels.ts'
+import type { ClaimedQueue } from './scheduled-messages.ts'
 import { Sender } from './sender.ts'
 import { SingleActive } from './single-active.ts'
 
@@ -29,11 +35,10 @@ export interface ArrivalTap {
   arrived(words: Int32Array, e: number): void
 }
 
-export class MessageQueue implements HoldingQueue, GroupedQueue {
+export class MessageQueue implements HoldingQueue, GroupedQueue, ClaimedQueue {
   readonly id: number
   readonly durable: boolean
   readonly logsAll: boolean
-  readonly singleActive: boolean
   readonly messages: QueueMessages
   readonly consumers: ConsumerRing
   readonly counts: QueueCounts
@@ -58,15 +63,13 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   private pendingLinkStates: PendingLinkStates | undefined
   private idleExpiry: IdleExpiry | undefined
   /** Only in queues with `x-message-groups`. */
-  private readonly groups: MessageGroups | undefined
-  private readonly single: SingleActive | undefined
+  private groups: MessageGroups | undefined = undefined
+  private single: SingleActive | undefined = undefined
 
   constructor(id: number, durable: boolean, settings: QueueSettings, context: QueueContext) {
     this.id = id
     this.durable = durable
     this.logsAll = false
-    this.singleActive = settings.singleActiveConsumer
-    this.single = this.singleActive ? new SingleActive(this) : undefined
     this.consumers = new ConsumerRing()
     this.counts = new QueueCounts()
     this.unackedCount = 0
@@ -82,11 +85,9 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     this.sender = new Sender(this.consumers, context.messages, context.want)
     this.pendingLinkStates = undefined
     this.idleExpiry = undefined
-    const { messageGroups } = settings
-    this.groups =
-      messageGroups === undefined ? undefined : new MessageGroups(context.messages, messageGroups)
-    this.consumers.aside = this.groups !== undefined
     this.messages = new QueueMessages(this, settings, context)
+    this.groupBy(settings.messageGroups)
+    this.serveSingle(settings.singleActiveConsumer)
     this.used()
   }
 
@@ -98,11 +99,37 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     return this.messages.deleted
   }
 
-  /** Applies settings that a policy has changed. What a queue has for life, as its type, stays. */
+  get singleActive(): boolean {
+    return this.single !== undefined
+  }
+
   configure(settings: QueueSettings): void {
+    const before = this.settings
+    if (settings.messageGroups !== before.messageGroups) this.groupBy(settings.messageGroups)
     this.messages.configure(settings)
     if (settings.expiresMs === undefined) this.idleExpiry?.stop()
     this.used()
+    if (settings.alteration === before.alteration) return
+    this.serveSingle(settings.singleActiveConsumer)
+    for (const consumer of this.consumers.all) this.tellActive(consumer)
+    this.context.wake(this)
+  }
+
+  private groupBy(header: string | undefined): void {
+    this.putBackGroups()
+    this.groups =
+      header === undefined ? undefined : new MessageGroups(this.context.messages, header)
+    this.consumers.aside = this.groups !== undefined
+  }
+
+  /** Consumers that have to wait from now on keep the deliveries that they hold. */
+  private serveSingle(isSingle: boolean): void {
+    if (isSingle === this.singleActive) return this.single?.elect()
+    this.single = isSingle ? new SingleActive(this, (each) => this.tellActive(each)) : undefined
+    for (const consumer of this.consumers.all) {
+      if (this.single === undefined) this.unblock(consumer, Block.waiting)
+      else this.single.add(consumer)
+    }
   }
 
   /** The queue was used: the time that it may stay unused (`x-expires`) begins anew. */
@@ -116,7 +143,11 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
 
   /** Messages that wait for a consumer. */
   readyCount(): number {
-    return this.messages.waitingCount() + (this.groups?.count() ?? 0)
+    return this.messages.ready.size() + (this.groups?.count() ?? 0)
+  }
+
+  delayedCount(): number {
+    return this.messages.delayedCount()
   }
 
   readyBytes(): number {
@@ -210,7 +241,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   }
 
   // HOT: once per publish to a bounded queue
-  /** `accept` for queues with a message TTL, a length limit or priorities. */
+  /** `accept` for queues with a message TTL, a length limit, priorities or delivery times. */
   private acceptBounded(words: Int32Array, e: number, flags: number, row: number): number {
     const { messages } = this
     const { ids } = messages
@@ -220,6 +251,11 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     this.refused = bounds.refuses(words[e + 5] as number)
     if (this.refused) return this.refuse(words, e, flags, row)
     bounds.look(words, e, flags)
+    if ((flags & messages.watched & EntryFlag.deliveryTime) !== 0) {
+      const { clock, messages: table } = this.context
+      const due = clock.fromWall(deliveryTimeOfEntry(table, words, e))
+      if (due > clock.now) return this.schedule(messages.keep(words, e, flags, row), flags, due)
+    }
     const level = messages.levelFor(flags)
     const { ready } = messages
     if (ready.isEmpty()) {
@@ -256,6 +292,16 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     }
     // The length limit may have dropped this very message.
     return this.context.messages.isAlive(kept) ? kept : -1
+  }
+
+  /** Takes a new message whose delivery time is to come. Returns its row, or -1. */
+  private schedule(row: number, flags: number, due: number): number {
+    const { messages } = this
+    const position = messages.schedule(row, due)
+    this.logPosition = messages.appendWithId(flags, position, row)
+    messages.bounds?.passed(position)
+    messages.bounds?.enforce()
+    return this.context.messages.isAlive(row) ? row : -1
   }
 
   /** The queue is full. */
@@ -308,9 +354,12 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
 
   /** As in RabbitMQ, a classic queue drops what is too much before it delivers, and a quorum queue after. */
   private serve(): void {
-    const { bounds, settings } = this.messages
+    const { bounds, levels, settings } = this.messages
     if (settings.type !== 'quorum') bounds?.enforce()
+    levels.scheduled?.serveClaims(this)
     this.deliverReady()
+    // Claims may have waited for messages that were due.
+    levels.scheduled?.serveClaims(this)
     if (settings.type === 'quorum') bounds?.enforce()
   }
 
@@ -336,6 +385,20 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     return consumer.blocked === 0 && !consumer.ended && this.sender.canServeBacklog(consumer)
   }
 
+  canServeClaim(consumer: Consumer): boolean {
+    const isBehindDue = this.messages.levels.at(dueLevel * levelSpan)?.list.isEmpty() === false
+    return !isBehindDue && !this.consumers.paused && this.canServe(consumer)
+  }
+
+  /** In a queue with message groups, the group decides who gets the message. */
+  deliverClaimed(consumer: Consumer, row: number, position: number): void {
+    const { messages } = this
+    const passes = this.groups === undefined
+    const next = messages.makeDue(row, position, passes)
+    if (passes && !messages.isLate(row, next))
+      this.deliver(consumer, row, next, (messages.history?.get(next) ?? 0) !== 0)
+  }
+
   /** Sends a message that was taken out of `ready`. */
   deliver(consumer: Consumer, row: number, position: number, returned: boolean): void {
     this.sender.chargeBacklog(consumer, row, returned)
@@ -347,7 +410,9 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   /** Sends a message that has a row. `Sender.canServe` has to be asked first. */
   private sendRow(c: Consumer, row: number, position: number, returned: boolean): void {
     const { counts } = this
-    this.sender.sendRow(c, row, position, this.messages.beginDelivery(position, returned))
+    let flags = this.messages.beginDelivery(position, returned)
+    if (returned) flags |= this.failuresFor(c)?.flagsOf(position) ?? 0
+    this.sender.sendRow(c, row, position, flags)
     if (returned) counts.redelivered++
     else if (--this.latencies.deliveries.left === 0) this.timeDelivery(row)
     if (c.noAck) {
@@ -466,7 +531,18 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     } else if (outcome === Outcome.discard) {
       counts.rejected++
       messages.die(row, position, 'rejected')
-    } else messages.takeBack(row, position, outcome)
+    } else {
+      this.failuresFor(holder)?.returned(position, outcome === Outcome.requeueFailed)
+      messages.takeBack(row, position, outcome)
+    }
+  }
+
+  /** Undefined unless this is a classic queue, and the holder a receiver of AMQP 1.0. */
+  private failuresFor(holder: DeliveryHolder): ClassicFailures | undefined {
+    const isReceiver = holder instanceof Consumer && holder.link !== undefined
+    if (!isReceiver || this.settings.type !== 'classic') return undefined
+    this.messages.failures ??= new ClassicFailures()
+    return this.messages.failures
   }
 
   annotate(row: number, position: number, headers: FieldTable): number {
@@ -476,7 +552,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   // HOT: once per settled delivery
   /** Serves `consumer` again if a settled delivery has brought it below its prefetch. */
   afterSettle(consumer: Consumer): void {
-    if ((consumer.blocked & Block.waiting) !== 0) this.single?.elect()
+    if ((consumer.blocked & (Block.waiting | Block.timeout)) !== 0) this.single?.elect()
     if ((consumer.blocked & Block.memory) !== 0)
       this.context.deliveryMemory?.resumeIfBelow(consumer)
     if ((consumer.blocked & Block.prefetch) !== 0 && consumer.unacked < consumer.prefetch) {
@@ -485,9 +561,12 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   }
 
   unblock(consumer: Consumer, reason: number): void {
-    if (!this.consumers.unblock(consumer, reason)) return
+    const canBeServed = this.consumers.unblock(consumer, reason)
+    if (reason === Block.takeover) this.tellActive(consumer)
+    if (!canBeServed) return
     this.groups?.freed(consumer, this)
-    if (this.messages.ready.size() > 0) this.context.wake(this)
+    const { levels, ready } = this.messages
+    if (ready.size() > 0 || levels.scheduled?.hasClaims === true) this.context.wake(this)
   }
 
   /** An AMQP 1.0 receiver grants credit. The parameters are those of `Record.linkCredit`. */
@@ -495,12 +574,19 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     const { link } = consumer
     if (link === undefined) return
     const mustAnswer = link.grant(deliveryCount, credit, flags)
+    if (link.toldActive === undefined) this.tellActive(consumer)
     if (link.credit > 0) this.unblock(consumer, Block.credit)
     else this.consumers.block(consumer, Block.credit)
     if (!mustAnswer) return
     this.pendingLinkStates ??= new PendingLinkStates()
     this.pendingLinkStates.add(consumer)
     this.context.wake(this)
+  }
+
+  private tellActive(consumer: Consumer): void {
+    if (this.settings.type !== 'quorum') return
+    const isActive = this.single === undefined || this.single.active === consumer
+    tellWhetherActive(consumer, isActive, this.messages.ready.size())
   }
 
   addConsumer(consumer: Consumer): void {
@@ -522,13 +608,17 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
 
   /** The messages that wait for a retry or for their group go back among the others. */
   putBackAside(): void {
-    this.groups?.putBackAll(this)
+    this.putBackGroups()
     this.messages.putBackRetries()
+  }
+
+  putBackGroups(): void {
+    this.groups?.putBackAll(this)
   }
 
   /** Drops all messages that wait for a consumer; returns how many. */
   purge(): number {
-    this.groups?.putBackAll(this)
+    this.putBackGroups()
     const count = this.messages.purge()
     this.readyCountChanged()
     return count
@@ -544,7 +634,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   /** The queue is deleted. Waiting messages go now, unsettled ones when they are settled. */
   destroy(): void {
     this.isClosed = true
-    this.groups?.putBackAll(this)
+    this.putBackGroups()
     this.messages.destroy()
     this.idleExpiry?.stop()
   }

@@ -1,7 +1,7 @@
 // AMQP 1.0 receivers that have asked how much credit they have left (drain or echo). They are
 // answered after the deliveries that are due, so that the numbers are right.
 
-import { LinkFlag, Record } from '../../shared/bus/wire.ts'
+import { LinkFlag, Record } from '../../../shared/bus/wire.ts'
 import type { Consumer, ConsumerRing } from './consumer.ts'
 import { Block } from './consumer.ts'
 

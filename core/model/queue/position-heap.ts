@@ -1,7 +1,7 @@
 // A heap of messages ordered by position, for those that do not come in order, such as returned
 // ones.
 
-import { idleCapacityMax, noDoubles, noInts } from '../../shared/bytes/empty.ts'
+import { idleCapacityMax, noDoubles, noInts } from '../../../shared/bytes/empty.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { ClearedMessages } from './cleared-messages.ts'
 

@@ -1,27 +1,37 @@
 // The priority levels of a queue; a queue without priorities has one. Each has a list of waiting
 // messages, and in a durable queue its own part of the log.
 
+import { priorityOf, priorityShift } from '../../../shared/bus/wire.ts'
+import type { QueueSettings } from '../../../shared/queue-settings.ts'
 import type { DeathReason } from '../log/delivery-history.ts'
 import type { QueueLog } from '../log/log.ts'
-import { levelOf, levelSpan } from '../log/log.ts'
+import { levelOf, levelSpan, scheduledLevel } from '../log/log.ts'
 import type { BacklogContext, BacklogQueue } from './backlog.ts'
 import { Backlog } from './backlog.ts'
 import { browse } from './browse.ts'
 import { ClearedMessages } from './cleared-messages.ts'
 import type { LengthLimit } from './length-limit.ts'
+import { classicLevelOf, quorumLevelOf, quorumRankOf } from './quorum-levels.ts'
 import { ReadyList } from './ready-list.ts'
 import { releaseRows } from './row-release.ts'
+import type { ScheduledMessages } from './scheduled-messages.ts'
 
 /** What this file needs of the queue. */
 export interface PrioritizedQueue extends BacklogQueue {
   readonly id: number
   readonly durable: boolean
+  readonly settings: QueueSettings
 }
 
 export class PriorityLevels {
+  /** The list of level 0, which has the messages without a priority. */
   readonly lowest: ReadyList
-  /** The log of the lowest level; undefined in a transient queue. */
+  /** The log of that level; undefined in a transient queue. */
   readonly log: QueueLog | undefined
+  /** Undefined until a message of a quorum queue has to wait for its delivery time. */
+  scheduled: ScheduledMessages | undefined = undefined
+  /** Set while the messages of an altered queue are sorted (core/shard/operator/priority-sort.ts). */
+  isUnsorted = false
   private readonly queue: PrioritizedQueue
   private readonly context: BacklogContext
   private readonly backlogs: (Backlog | undefined)[]
@@ -35,9 +45,65 @@ export class PriorityLevels {
     this.log = this.backlogs[0]?.log
   }
 
-  /** Makes the list of a level, when its first message comes. */
+  get isQuorum(): boolean {
+    return this.queue.settings.type === 'quorum'
+  }
+
+  get hasQuorumLevels(): boolean {
+    return this.isQuorum || this.queue.settings.alteration?.hasQuorumLevels === true
+  }
+
+  /** False if the level for delivery times is, or may have been until a crash, that of a classic priority. */
+  get canSchedule(): boolean {
+    const isFilled = this.queue.settings.alteration?.fillsScheduledLevel === true
+    return this.hasQuorumLevels && !isFilled && this.backlogs[scheduledLevel] === undefined
+  }
+
+  // HOT: once per publish to a bounded queue
+  /** The level that the priority in these flags belongs to. */
+  levelOfPriority(flags: number): number {
+    if (this.isQuorum) return quorumLevelOf(flags)
+    const priority = Math.min(priorityOf(flags), this.queue.settings.priorityMax ?? 0)
+    return this.hasQuorumLevels ? classicLevelOf(priority) : priority
+  }
+
+  // HOT: once per publish to a bounded queue
+  /** The level for a new message. While earlier ones of its priority may be in any, it goes behind all. */
+  levelOfNew(flags: number): number {
+    let level = this.levelOfPriority(flags)
+    if (!this.isUnsorted) return level
+    for (const [other, backlog] of this.backlogs.entries())
+      if (backlog?.list.isEmpty() === false && this.rankOf(other) < this.rankOf(level))
+        level = other
+    return level
+  }
+
+  highestRank(): number {
+    return this.rankOf(this.levelOfPriority(255 << priorityShift))
+  }
+
+  /** The queue has become a quorum queue, and has delivered messages without telling the log. */
+  trackDeliveries(): void {
+    for (const backlog of this.backlogs)
+      if (backlog?.log !== undefined)
+        this.context.log.trackFrom(backlog.log, backlog.list.deliveredTo)
+  }
+
+  /** Of two levels, the one with the higher rank is delivered first. */
+  rankOf(level: number): number {
+    return this.hasQuorumLevels ? quorumRankOf(level) : level
+  }
+
+  /** `rankOf` the level that the message at `position` belongs to. */
+  rankAt(position: number): number {
+    return this.rankOf(levelOf(position))
+  }
+
+  /** The list of a level, which is made when its first message comes. */
   open(level: number): ReadyList {
     const { queue, context, backlogs } = this
+    const known = backlogs[level]
+    if (known !== undefined) return known.list
     const list = new ReadyList(level * levelSpan)
     const backlog = new Backlog(queue, list, context)
     while (backlogs.length <= level) backlogs.push(undefined)
@@ -51,7 +117,12 @@ export class PriorityLevels {
    * The log of the level that the message at `position` belongs to; undefined in a transient queue.
    */
   logOf(position: number): QueueLog | undefined {
-    return position < levelSpan ? this.log : this.backlogs[levelOf(position)]?.log
+    if (position < levelSpan) return this.log
+    return (this.isScheduled(position) ? this.scheduled : this.at(position))?.log
+  }
+
+  isScheduled(position: number): boolean {
+    return this.scheduled !== undefined && levelOf(position) === scheduledLevel
   }
 
   isLogged(position: number): boolean {
@@ -59,9 +130,11 @@ export class PriorityLevels {
     return log !== undefined && this.context.log.isAlive(log, position)
   }
 
-  /** The lists of the levels that have ever had a message, the lowest first. */
+  /** The lists of the levels that have ever had a message, the highest priority first. */
   lists(): ReadyList[] {
-    return this.backlogs.flatMap((backlog) => backlog?.list ?? [])
+    return this.backlogs
+      .flatMap((backlog) => backlog?.list ?? [])
+      .sort((one, other) => this.rankAt(other.endPosition()) - this.rankAt(one.endPosition()))
   }
 
   /** Whether a message waits at `position`, in memory or on disk. */
@@ -156,6 +229,7 @@ export class PriorityLevels {
   /** The queue is gone. */
   destroy(): void {
     for (const backlog of this.backlogs) backlog?.destroy()
+    this.scheduled?.destroy()
     if (this.log !== undefined) this.context.log.deleteQueue(this.log)
   }
 }

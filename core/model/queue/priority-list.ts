@@ -1,70 +1,64 @@
 // The waiting messages of a queue with priorities: one list for each priority level that is in use.
-// The positions of a level begin at `level * levelSpan`, so a position tells the level. There are
-// two rules for which level comes next:
-//
-//   strict     the highest level that has messages (classic queues, x-max-priority)
-//   twoToOne   two levels: two messages of the higher, then one of the lower, while both have some
-//              (quorum queues, as in RabbitMQ 4.0)
+// The positions of a level begin at `level * levelSpan`, so a position tells the level. The highest
+// priority that has messages comes next. In a quorum queue, returned messages go before that.
 
 import { levelOf } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
+import type { PriorityLevels } from './priority-levels.ts'
 import type { ReadyList } from './ready-list.ts'
+import { ReturnOrder } from './return-order.ts'
 import type { WaitingList } from './waiting-list.ts'
 
-export type PriorityRule = 'strict' | 'twoToOne'
-
 const levelsMax = 256
-/** With `twoToOne`, so many messages of the higher level go before one of the lower. */
-const higherInTurn = 2
 
 export class PriorityList implements WaitingList {
   takenRow: number
   takenPosition: number
   takenReturned: boolean
   removedBytes: number
-  private readonly rule: PriorityRule
-  private readonly openLevel: (level: number) => ReadyList
-  /** The lists by level; undefined where no message has ever come. */
-  private readonly levels: (ReadyList | undefined)[]
+  private readonly levels: PriorityLevels
+  /** The lists by the ranks of their levels; undefined where no message has ever come. */
+  private readonly ranks: (ReadyList | undefined)[] = []
+  /** The same lists without gaps, in no order. */
+  readonly lists: ReadyList[] = []
   /**
-   * A bit for each level that may have messages. Levels found empty are cleared, and not looked at
+   * A bit for each rank that may have messages. Ranks found empty are cleared, and not looked at
    * again.
    */
   private readonly filled: Int32Array
-  /** With `twoToOne`: messages taken since the lower level had its turn. */
-  private turn: number
+  /** Quorum queues only. */
+  private readonly returns: ReturnOrder | undefined
 
-  /**
-   * `openLevel` makes the list of a level when its first message comes; `lowest` is the list of
-   * level 0.
-   */
-  constructor(rule: PriorityRule, lowest: ReadyList, openLevel: (level: number) => ReadyList) {
+  constructor(levels: PriorityLevels) {
     this.takenRow = -1
     this.takenPosition = 0
     this.takenReturned = false
     this.removedBytes = 0
-    this.rule = rule
-    this.openLevel = openLevel
-    this.levels = [lowest]
+    this.levels = levels
     this.filled = new Int32Array(levelsMax / 32).fill(-1)
-    this.turn = 0
+    for (const list of levels.lists()) this.level(levelOf(list.endPosition()))
+    this.returns = levels.isQuorum ? new ReturnOrder() : undefined
+    this.returns?.add(levels.lowest, levels.lowest.returnedCount())
   }
 
   /** The list of a level, which is made if it is missing. The caller may add messages to it. */
   level(level: number): ReadyList {
-    this.fill(level)
-    const known = this.levels[level]
+    const { filled, levels, ranks } = this
+    const rank = levels.rankOf(level)
+    filled[rank >> 5] = (filled[rank >> 5] as number) | (1 << (rank & 31))
+    const known = ranks[rank]
     if (known !== undefined) return known
-    while (this.levels.length <= level) this.levels.push(undefined)
-    const made = this.openLevel(level)
-    this.levels[level] = made
+    while (ranks.length <= rank) ranks.push(undefined)
+    const made = levels.open(level)
+    ranks[rank] = made
+    this.lists.push(made)
     return made
   }
 
   // HOT: once per publish to a queue with priorities and a limit
   size(): number {
     let size = 0
-    for (let i = 0; i < this.levels.length; i++) size += this.levels[i]?.size() ?? 0
+    for (let i = 0; i < this.lists.length; i++) size += (this.lists[i] as ReadyList).size()
     return size
   }
 
@@ -87,7 +81,7 @@ export class PriorityList implements WaitingList {
   take(): boolean {
     const list = this.next()
     if (list === undefined || !list.take()) return false
-    this.turn = this.turn === higherInTurn ? 0 : this.turn + 1
+    this.returns?.taken()
     this.takenRow = list.takenRow
     this.takenPosition = list.takenPosition
     this.takenReturned = list.takenReturned
@@ -104,8 +98,8 @@ export class PriorityList implements WaitingList {
 
   oldestArrival(messages: MessageTable): number {
     let oldest = Number.POSITIVE_INFINITY
-    for (const list of this.levels) {
-      if (list === undefined || list.isEmpty()) continue
+    for (const list of this.lists) {
+      if (list.isEmpty()) continue
       oldest = Math.min(oldest, list.oldestArrival(messages))
     }
     return oldest === Number.POSITIVE_INFINITY ? 0 : oldest
@@ -113,12 +107,13 @@ export class PriorityList implements WaitingList {
 
   /** The level whose next messages should be read from disk now; -1: none. */
   levelToRead(): number {
-    const list = this.next()
-    return list === undefined || !list.stored.wantsMore() ? -1 : this.levels.indexOf(list)
+    return this.next()?.levelToRead() ?? -1
   }
 
   giveBack(row: number, position: number): void {
-    this.level(levelOf(position)).giveBack(row, position)
+    const list = this.level(levelOf(position))
+    list.giveBack(row, position)
+    if (position < list.deliveredTo) this.returns?.add(list, 1)
   }
 
   remove(position: number, logged: boolean): number {
@@ -130,7 +125,7 @@ export class PriorityList implements WaitingList {
 
   returnedCount(): number {
     let count = 0
-    for (const list of this.levels) count += list?.returnedCount() ?? 0
+    for (const list of this.lists) count += list.returnedCount()
     return count
   }
 
@@ -139,39 +134,36 @@ export class PriorityList implements WaitingList {
   }
 
   removeReturned(go: (row: number, position: number) => boolean): void {
-    for (const list of this.levels) list?.removeReturned(go)
+    for (const list of this.lists) list.removeReturned(go)
   }
 
   each(from: number, most: number, onMessage: (row: number, position: number) => void): void {
-    for (const list of this.levels) list?.each(from, most, onMessage)
+    for (const list of this.lists) list.each(from, most, onMessage)
   }
 
   bytes(messages: MessageTable): number {
     let bytes = 0
-    for (const list of this.levels) bytes += list?.bytes(messages) ?? 0
+    for (const list of this.lists) bytes += list.bytes(messages)
     return bytes
   }
 
   doubtfulBytes(): number {
     let bytes = 0
-    for (const list of this.levels) bytes += list?.doubtfulBytes() ?? 0
+    for (const list of this.lists) bytes += list.doubtfulBytes()
     return bytes
   }
 
   /** The list that has the next message to deliver. */
   private next(): ReadyList | undefined {
-    const { levels } = this
-    if (this.rule === 'twoToOne' && this.turn === higherInTurn) {
-      const lowest = levels[0] as ReadyList
-      if (lowest.size() > 0) return lowest
-    }
-    const { filled } = this
-    for (let word = (levels.length - 1) >> 5; word >= 0; word--) {
+    const returned = this.returns?.first()
+    if (returned !== undefined) return returned
+    const { filled, ranks } = this
+    for (let word = (ranks.length - 1) >> 5; word >= 0; word--) {
       while (filled[word] !== 0) {
-        const level = (word << 5) + 31 - Math.clz32(filled[word] as number)
-        const list = levels[level]
+        const rank = (word << 5) + 31 - Math.clz32(filled[word] as number)
+        const list = ranks[rank]
         if (list !== undefined && list.size() > 0) return list
-        filled[word] = (filled[word] as number) & ~(1 << (level & 31))
+        filled[word] = (filled[word] as number) & ~(1 << (rank & 31))
       }
     }
     return undefined
@@ -180,9 +172,5 @@ export class PriorityList implements WaitingList {
   /** Messages may have come to any level without `push`, for example from disk. */
   lookAgain(): void {
     this.filled.fill(-1)
-  }
-
-  private fill(level: number): void {
-    this.filled[level >> 5] = (this.filled[level >> 5] as number) | (1 << (level & 31))
   }
 }

@@ -1,7 +1,7 @@
 // What the queues of a shard get from it: memory, log, clock, and ways to ask for something.
 
-import type { FieldTable } from '../../shared/message/value.ts'
-import type { DeduplicationSettings } from '../../shared/queue-settings.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import type { DeduplicationSettings } from '../../../shared/queue-settings.ts'
 import type { QueueIds } from '../dedup/queue-ids.ts'
 import type { Log } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
@@ -51,6 +51,8 @@ export interface QueueContext {
    * copy.
    */
   readonly copyWithHeaders?: (row: number, headers: FieldTable) => number
+  /** `count` delayed messages of a queue could not be read back from disk. */
+  readonly lost?: (queue: number, count: number) => void
   /** Makes the list of known ids for a queue that drops duplicates. */
   readonly newIds?: (queue: IdentifiedQueue, settings: DeduplicationSettings) => QueueIds
 }

@@ -1,7 +1,8 @@
 // What has happened in a queue since the node was started. Plain fields: they are written to shared memory
-// at the end of a turn (see core/state/shard-counters.ts), and not once per message.
+// at the end of a turn (see core/shard/state/shard-counters.ts), and not once per message.
 
-import type { DeathCircle } from '../../shared/bus/queue-trouble.ts'
+import type { DeathCircle } from '../../../shared/bus/queue-trouble.ts'
+import type { DeathReason } from '../log/delivery-history.ts'
 
 export class QueueCounts {
   /** Set while the queue is on the shard's list of those whose counts have changed. */
@@ -30,4 +31,13 @@ export class QueueCounts {
   endlessReturns: number = 0
   /** It is not written to shared memory, but told to who asks. */
   circle: DeathCircle | undefined = undefined
+
+  died(reason: DeathReason, isDeadLettered: boolean): void {
+    if (reason === 'expired') this.expired++
+    else if (reason === 'maxlen') {
+      this.overflowed++
+      this.diedOfLength++
+    } else if (reason === 'delivery_limit') this.diedOfDeliveries++
+    if (isDeadLettered) this.deadLettered++
+  }
 }

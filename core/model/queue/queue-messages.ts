@@ -1,38 +1,38 @@
 // The messages that a queue holds, whoever is to get them. They are kept in memory and, in a durable
 // queue, in the log. Each leaves in one of two ways: it is dropped, or it is dead-lettered.
 
-import {
-  EntryFlag,
-  extentWords,
-  Outcome,
-  priorityOf,
-  priorityShift,
-} from '../../shared/bus/wire.ts'
-import type { FieldTable } from '../../shared/message/value.ts'
-import type { DeduplicationSettings, QueueSettings } from '../../shared/queue-settings.ts'
-import { endlessRounds } from '../../shared/statistics/columns.ts'
+import { EntryFlag, extentWords, Outcome } from '../../../shared/bus/wire.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import type { DeduplicationSettings, QueueSettings } from '../../../shared/queue-settings.ts'
+import { endlessRounds } from '../../../shared/statistics/columns.ts'
 import type { QueueIds } from '../dedup/queue-ids.ts'
 import type { DeathReason, DeliveryHistory } from '../log/delivery-history.ts'
-import { acquiredOf, failedOf } from '../log/delivery-history.ts'
 import type { QueueLog } from '../log/log.ts'
-import { levelOf } from '../log/log.ts'
+import { levelSpan, scheduledLevel } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
+import { publishFlagsOf } from '../message/publish-flags.ts'
 import type { Annotations } from './annotations.ts'
 import type { BoundedQueue } from './bounds.ts'
 import { Bounds, needsBounds } from './bounds.ts'
 import { takeOut } from './browse.ts'
+import type { ClassicFailures } from './classic-failures.ts'
 import type { DyingQueue } from './death.ts'
 import { keepsDeadLetters } from './death.ts'
-import { DelayedRetries, retryDelay } from './delayed-retry.ts'
+import { DelayedRetries } from './delayed-retry.ts'
 import { DeliveryCounts } from './delivery-counts.ts'
 import type { LengthLimit } from './length-limit.ts'
 import type { PrioritizedQueue } from './priority-levels.ts'
 import { PriorityLevels } from './priority-levels.ts'
-import type { PriorityRule } from './priority-list.ts'
 import { PriorityList } from './priority-list.ts'
 import type { Queue } from './queue.ts'
+import { waitingCount } from './queue.ts'
 import type { QueueContext } from './queue-context.ts'
+import { dueLevel, lastLevelOf, quorumFlags } from './quorum-levels.ts'
+import type { ReturningQueue } from './quorum-return.ts'
+import { countReturn } from './quorum-return.ts'
 import type { ReadyList } from './ready-list.ts'
+import type { SchedulingQueue } from './scheduled-messages.ts'
+import { ScheduledMessages } from './scheduled-messages.ts'
 import { dyingMax, dyingRefill } from './waiting-deaths.ts'
 import type { WaitingList } from './waiting-list.ts'
 
@@ -42,7 +42,9 @@ export interface HoldingQueue extends Queue {
   readyCountChanged(): void
 }
 
-export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue {
+export class QueueMessages
+  implements PrioritizedQueue, DyingQueue, BoundedQueue, ReturningQueue, SchedulingQueue
+{
   readonly id: number
   readonly durable: boolean
   /** What the queue's arguments and the policy that applies to it add up to. */
@@ -52,12 +54,10 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   ready: WaitingList
   readonly lowest: ReadyList
   readonly levels: PriorityLevels
-  /** Size of the bodies that wait or are delivered and unsettled. */
+  /** Size of the bodies that wait or are delivered and unsettled, without those of `levels.scheduled`. */
   bytes: number
   /** How many messages are on their way to the dead-letter exchange. */
   dyingCount: number
-  /** How often messages were delivered in vain, and which are dying. Quorum queues only. */
-  readonly history: DeliveryHistory | undefined
   /** Message TTL and length limit. Undefined until the queue needs them. */
   bounds: Bounds | undefined
   /** The message ids that were seen. Only in queues that drop duplicates. */
@@ -70,9 +70,11 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   /** Undefined in a transient queue. */
   private readonly log: QueueLog | undefined
   /** Delivery counts, which the delivery limit needs. Quorum queues only. */
-  private readonly counts: DeliveryCounts | undefined
+  private counts: DeliveryCounts | undefined = undefined
   /** Returned messages that wait before the next attempt. Undefined until there is one. */
   retries: DelayedRetries | undefined
+  /** Undefined until a message of a classic queue comes back from, or again to, a receiver of AMQP 1.0. */
+  failures: ClassicFailures | undefined = undefined
   /**
    * One message that has come back is followed until it leaves, and then the next one. That finds
    * one that never leaves without a count for each message, which classic queues do not have.
@@ -94,32 +96,48 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     this.bytes = 0
     this.ready = this.lowest
     this.log = this.levels.log
-    const counts = settings.type === 'quorum'
-    this.counts = counts
-      ? new DeliveryCounts(context, (position) => this.levels.logOf(position))
-      : undefined
-    this.history = this.counts?.history
     this.bounds = undefined
     this.ids = undefined
     this.retries = undefined
-    this.watched = EntryFlag.expiration | (counts ? priorityFlags : 0)
+    this.watched = 0
     this.configure(settings)
-    if ((settings.priorityMax ?? 0) > 0) this.prioritise('strict')
   }
 
-  /** Applies settings that a policy has changed. What a queue has for life, as its type, stays. */
+  /** How often messages were delivered in vain, and which are dying. Quorum queues only. */
+  get history(): DeliveryHistory | undefined {
+    return this.counts?.history
+  }
+
   configure(settings: QueueSettings): void {
+    const { context, levels, settings: before } = this
+    const hadQuorumLevels = levels.hasQuorumLevels
     this.settings = settings
+    if (!levels.isQuorum) this.counts = undefined
+    else this.counts ??= new DeliveryCounts(context, (position) => levels.logOf(position))
+    this.watched = settings.isVerbatim
+      ? 0
+      : EntryFlag.expiration | (levels.isQuorum ? quorumFlags : 0)
+    if (!levels.canSchedule) this.watched &= ~EntryFlag.deliveryTime
+    if (settings.type !== before.type || levels.hasQuorumLevels !== hadQuorumLevels) {
+      // The type decides in which order levels and returned messages are delivered.
+      if (this.ready instanceof PriorityList) this.ready = new PriorityList(levels)
+      if (levels.isQuorum) levels.trackDeliveries()
+    }
     if (this.bounds !== undefined) this.bounds.configure(settings)
     else if (needsBounds(settings)) this.ensureBounds()
-    this.deduplicate(settings.deduplication)
+    if ((settings.priorityMax ?? 0) > 0) this.prioritise()
+    if (settings.deduplication?.durable !== before.deduplication?.durable) this.forgetIds()
+    if (settings.deduplication !== undefined) this.deduplicate(settings.deduplication)
   }
 
-  private deduplicate(settings: DeduplicationSettings | undefined): void {
-    if (settings === undefined) this.ids?.destroy()
-    else if (this.ids !== undefined) return this.ids.configure(settings)
-    this.ids = settings === undefined ? undefined : this.context.newIds?.(this, settings)
-    this.watched &= ~EntryFlag.headers
+  private forgetIds(): void {
+    this.ids?.destroy()
+    this.ids = undefined
+  }
+
+  private deduplicate(settings: DeduplicationSettings): void {
+    if (this.ids !== undefined) this.ids.configure(settings)
+    else this.ids = this.context.newIds?.(this, settings)
     if (this.ids !== undefined) this.watched |= EntryFlag.headers
   }
 
@@ -128,21 +146,30 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     return this.bounds
   }
 
-  /** Messages that wait to be delivered, now or after the delay of a retry. */
-  waitingCount(): number {
-    return this.ready.size() + (this.retries?.count() ?? 0)
+  /** Messages that wait for their delivery time, or for a delayed retry. */
+  delayedCount(): number {
+    return (this.retries?.count() ?? 0) + (this.levels.scheduled?.count() ?? 0)
   }
 
-  /** Size of the bodies that wait. */
+  delayedBytes(): number {
+    return (this.retries?.bytes ?? 0) + (this.levels.scheduled?.waitingBytes() ?? 0)
+  }
+
+  endFirstDelay(): boolean {
+    if (this.retries?.putBackFirst() === true) return true
+    return this.levels.scheduled?.releaseFirst(Number.POSITIVE_INFINITY) === true
+  }
+
+  /** Size of the bodies that wait, delayed or not. */
   waitingBytes(): number {
     const { unackedBytes } = this.queue
     // The size of messages on disk may be an estimate. An empty queue forgets what that was off by.
-    if (this.queue.readyCount() === 0) this.bytes = unackedBytes
-    return Math.max(0, this.bytes - unackedBytes)
+    if (this.queue.readyCount() === 0) this.bytes = unackedBytes + (this.retries?.bytes ?? 0)
+    return Math.max(0, this.bytes - unackedBytes) + (this.levels.scheduled?.waitingBytes() ?? 0)
   }
 
   isIdle(): boolean {
-    return this.queue.unackedCount === 0 && this.dyingCount === 0 && this.queue.readyCount() === 0
+    return this.queue.unackedCount === 0 && this.dyingCount === 0 && waitingCount(this.queue) === 0
   }
 
   /** BoundedQueue: at-least-once dead letters that others do not have yet. */
@@ -201,18 +228,21 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
 
   /** The priority level that a new message with these flags belongs to. */
   levelFor(flags: number): number {
-    const priority = priorityOf(flags)
-    if (this.counts === undefined) return Math.min(priority, this.settings.priorityMax ?? 0)
-    // As in RabbitMQ 4.0, quorum queues have two priorities: above 4, and the others.
-    if (priority <= 4) return 0
-    if (!(this.ready instanceof PriorityList)) this.prioritise('twoToOne')
-    return 1
+    const level = this.levels.levelOfNew(flags)
+    if (level !== 0) this.prioritise()
+    return level
   }
 
-  private prioritise(rule: PriorityRule): void {
-    const { levels } = this
-    this.ready = new PriorityList(rule, levels.lowest, (level) => levels.open(level))
+  lists(): readonly ReadyList[] {
+    return this.ready instanceof PriorityList ? this.ready.lists : [this.lowest]
+  }
+
+  prioritise(): PriorityList {
+    if (this.ready instanceof PriorityList) return this.ready
+    const ready = new PriorityList(this.levels)
+    this.ready = ready
     this.ensureBounds()
+    return ready
   }
 
   /** Notes a delivery. Returns its flags, which say whether and how often the message was delivered before. */
@@ -244,7 +274,7 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
       return
     }
     if (this.levels.at(position)?.takeBack(row, position) !== true) this.giveBack(row, position)
-    this.context.wake(this.queue)
+    this.wake()
   }
 
   private giveBack(row: number, position: number): void {
@@ -254,11 +284,12 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
 
   /** A delivery has ended with an `outcome` that requeues the message. */
   takeBack(row: number, position: number, outcome: number): void {
+    const { context, counts } = this
     if (outcome !== Outcome.requeue) this.follow(position)
     if (this.bounds?.returned(row, position) === true) this.die(row, position, 'expired')
-    else if (this.counts === undefined || !this.countReturn(this.counts, row, position, outcome)) {
+    else if (counts === undefined || !countReturn(this, counts, context, row, position, outcome)) {
       this.giveBack(row, position)
-      this.context.wake(this.queue)
+      this.wake()
     }
   }
 
@@ -271,46 +302,24 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
       this.queue.counts.endlessReturns++
   }
 
-  /** Applies the delivery limit and the delay of retries. Returns false if the message goes back to its place now. */
-  private countReturn(
-    counts: DeliveryCounts,
-    row: number,
-    position: number,
-    outcome: number,
-  ): boolean {
-    const { delayedRetry, deliveryLimit: limit, nacksCount } = this.settings
-    const failed = outcome === Outcome.requeueFailed
-    const word = counts.returned(position, failed)
-    // Nacks are not added to the failures, which AMQP 1.0 forbids for `released`, and which could later drop the message.
-    const isOverByNacks =
-      nacksCount !== 'never' &&
-      outcome !== Outcome.requeue &&
-      counts.isOver(acquiredOf(word), limit)
-    const mayDie = nacksCount === 'always' || this.atLeastOnce()
-    if (counts.isOver(failedOf(word), limit) || (isOverByNacks && mayDie)) {
-      this.bounds?.left(row)
-      this.die(row, position, 'delivery_limit')
-      return true
-    }
-    // With no limit, a message that keeps coming back must not hold up others (RabbitMQ 4.0).
-    if (limit !== undefined && limit < 0 && this.moveToEnd(row, position, word)) return true
-    counts.set(position, word)
-    const delay = retryDelay(delayedRetry, failed, failedOf(word))
-    if (isOverByNacks) this.offerDeadLetter(row, position, delay)
-    else if (delay > 0) {
-      this.bounds?.taken(row, position)
-      this.retryLater(row, position, delay)
-    }
-    return isOverByNacks || delay > 0
+  dieOfDeliveries(row: number, position: number): void {
+    this.bounds?.left(row)
+    this.die(row, position, 'delivery_limit')
+  }
+
+  delayRetry(row: number, position: number, delayMs: number): void {
+    this.bounds?.held(row, position)
+    this.retryLater(row, position, delayMs)
   }
 
   private retryLater(row: number, position: number, delayMs: number): void {
-    this.retries ??= new DelayedRetries(this.context.clock, this.context.timers, this)
+    // A length limit that comes later may have to end the wait while it is being set up.
+    this.ensureBounds()
+    this.retries ??= new DelayedRetries(this.context, this)
     this.retries.add(row, position, delayMs)
   }
 
-  /** Dead-letters a message for the delivery limit if a queue takes it. Otherwise it waits again, after `delayMs`. */
-  private offerDeadLetter(row: number, position: number, delayMs: number): void {
+  offerDeadLetter(row: number, position: number, delayMs: number): void {
     this.beginMove(row, position)
     this.context.deaths.add(this, row, position, 'delivery_limit', (isTaken) => {
       if (!isTaken) return this.cancelMove(row, position, delayMs)
@@ -321,32 +330,72 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     })
   }
 
-  /** Moves a message with its id and the `history` of its deliveries to the queue's end. False if the log is full. */
-  private moveToEnd(row: number, position: number, history: number): boolean {
-    const { table } = this
-    const extents = table.extentsOf(row)
-    const count = extents === undefined ? 0 : extents.length / extentWords
+  /** Keeps a message that has no position yet until the monotonic time `due`. Returns its position. */
+  schedule(row: number, due: number): number {
+    this.bytes -= this.table.bodySize[row] as number
+    return this.ensureScheduled().add(row, due)
+  }
+
+  private ensureScheduled(): ScheduledMessages {
+    this.prioritise()
+    this.levels.scheduled ??= new ScheduledMessages(this, this.context)
+    return this.levels.scheduled
+  }
+
+  reschedule(row: number, position: number, history: number, due: number): void {
+    const next = this.schedule(row, due)
+    this.move(row, position, next, history)
+    this.bounds?.held(row, next)
+  }
+
+  /** Returns the new position. `passes`: it is delivered at once, and no other due message waits. */
+  makeDue(row: number, position: number, passes = false): number {
+    this.bytes += this.table.bodySize[row] as number
+    this.bounds?.entered(row)
+    const next = passes ? this.ready.pass(dueLevel) : this.ready.push(row, dueLevel)
+    this.move(row, position, next, this.history?.get(position) ?? 0)
+    return next
+  }
+
+  moveToEnd(row: number, position: number, history: number): boolean {
+    if (!this.canMove(row)) return false
+    const level = position < levelSpan ? 0 : lastLevelOf(publishFlagsOf(this.table, row))
+    this.move(row, position, this.ready.push(row, level), history)
+    return true
+  }
+
+  canMove(row: number): boolean {
     const { log } = this.context
-    if (this.log !== undefined && (log.holdsBackCopies() || !log.hasRoom(count, 1))) return false
+    if (this.ids?.hasUnread === true) return false
+    const extents = (this.table.extentsOf(row)?.length ?? 0) / extentWords
+    return this.log === undefined || (!log.holdsBackCopies() && log.hasRoom(extents, 1))
+  }
+
+  /** A message has got the position `next`. Its id, its expiry and the `history` of its deliveries follow. */
+  move(row: number, position: number, next: number, history: number): void {
+    const { table } = this
     table.hold(row)
     this.bytes += table.bodySize[row] as number
-    const next = this.ready.push(row, levelOf(position))
     this.bounds?.moved(position, next)
     if (this.log !== undefined) this.context.log.beginAtomic()
     this.append(table.flags[row] as number, next, row, this.bounds)
     this.ids?.moved(position, next)
     if (position === this.followed) this.followed = next
     this.drop(row, position)
-    this.counts?.set(next, history)
+    if (history !== 0) this.counts?.set(next, history)
     if (this.log !== undefined) this.context.log.endAtomic()
+    this.wake()
+  }
+
+  wake(): void {
     this.context.wake(this.queue)
-    return true
   }
 
   /** Forgets the delivery count, the expiry and the id of a message. */
-  private forget(position: number): void {
+  forget(position: number): void {
     if (position === this.followed) this.followed = nowhere
     this.counts?.forget(position)
+    this.failures?.forget(position)
     this.bounds?.gone(position)
     this.ids?.gone(position)
   }
@@ -385,8 +434,10 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   /** Drops all messages that wait; returns how many. */
   purge(): number {
     this.putBackRetries()
+    this.failures = undefined
     this.followed = nowhere
-    const count = this.ready.size()
+    const { scheduled } = this.levels
+    const count = this.ready.size() + (scheduled?.dropBelow(scheduled.endPosition()) ?? 0)
     this.counts?.forgetIf((position) => this.levels.at(position)?.isStored(position) === true)
     this.levels.dropStored()
     this.ids?.emptied((position) => this.isLogged(position))
@@ -450,13 +501,7 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   }
 
   private countDeath(reason: DeathReason): void {
-    const { counts } = this.queue
-    if (reason === 'expired') counts.expired++
-    else if (reason === 'maxlen') {
-      counts.overflowed++
-      counts.diedOfLength++
-    } else if (reason === 'delivery_limit') counts.diedOfDeliveries++
-    if (this.settings.deadLetterExchange !== undefined) counts.deadLettered++
+    this.queue.counts.died(reason, this.settings.deadLetterExchange !== undefined)
   }
 
   countDropped(): void {
@@ -514,33 +559,6 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
 
   measureBeyond(limit: LengthLimit, doubtfulBytes: number): void {
     this.levels.measureBeyond(limit, doubtfulBytes)
-  }
-
-  /** Prepares `takeRecalled`. False while some of the messages are being read from disk. */
-  recall(positions: readonly number[]): boolean {
-    // The last one usually lies furthest back, so a call that has to wait is over at once.
-    const unread = positions.findLast(
-      (position) =>
-        this.wasRestored(position) && !this.levels.at(position)?.list.returnUpTo(position),
-    )
-    if (unread !== undefined) this.levels.fetch(levelOf(unread))
-    return unread === undefined
-  }
-
-  /** Takes out those of the messages that an earlier leader has delivered, and that wait. Returns their rows. */
-  takeRecalled(positions: readonly number[]): Map<number, number> {
-    const wanted = new Set(positions.filter((position) => this.wasRestored(position)))
-    const rows = new Map<number, number>()
-    this.ready.removeReturned((row, position) => {
-      if (wanted.has(position)) rows.set(position, row)
-      return wanted.has(position)
-    })
-    for (const [position, row] of rows) this.bounds?.held(row, position)
-    return rows
-  }
-
-  private wasRestored(position: number): boolean {
-    return position < (this.levels.at(position)?.list.restoredTo ?? 0)
   }
 
   /** Messages that are on disk only. */
@@ -635,12 +653,12 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   restoreExpiry(position: number, at: number): void {
     // A message that was dying when the node stopped goes on dying, and can't expire.
     if (this.dyingOf(position) !== undefined) return
-    this.ensureBounds().restoreExpiry(position, at)
+    this.ensureBounds().restoreExpiry(position, at, !this.levels.isScheduled(position))
   }
 
   restoreLevel(level: number): void {
-    if (!(this.ready instanceof PriorityList)) this.prioritise('twoToOne')
-    if (this.ready instanceof PriorityList) this.ready.level(level)
+    if (this.levels.canSchedule && level === scheduledLevel) this.ensureScheduled()
+    else this.prioritise().level(level)
   }
 
   restoreHistory(position: number, word: number): void {
@@ -664,13 +682,11 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     this.bounds?.readBack()
     // Before anything is published, the messages are those that a restart has found.
     const { counts, unackedBytes } = this.queue
-    if (counts.published === 0) this.bytes = this.ready.bytes(this.table) + unackedBytes
-    this.context.wake(this.queue)
+    if (counts.published === 0)
+      this.bytes = this.ready.bytes(this.table) + unackedBytes + (this.retries?.bytes ?? 0)
+    this.wake()
   }
 }
-
-/** The bits of a publish's flags that are its priority. */
-const priorityFlags: number = 255 << priorityShift
 
 /** Stands for the position of a message that never entered the queue. */
 const nowhere = -1

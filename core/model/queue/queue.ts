@@ -1,7 +1,7 @@
 // What a shard needs of any queue, whatever its type. The hottest calls go through this interface.
 // That stays fast: V8 inlines a call that has met one or two classes (bench/micro/queue.ts).
 
-import type { QueueSettings } from '../../shared/queue-settings.ts'
+import type { QueueSettings } from '../../../shared/queue-settings.ts'
 import type { Consumer, ConsumerChannel, ConsumerRing } from './consumer.ts'
 import type { DeliveryHolder, QueueEnd } from './delivery-holder.ts'
 import type { QueueCounts } from './queue-counts.ts'
@@ -30,6 +30,8 @@ export interface MessageTarget {
   readonly logPosition: number
   /** `accept` has refused its last message, and the publisher has to be told. */
   readonly refused: boolean
+  /** See LateTarget. */
+  readonly answersLater?: boolean
   /**
    * Takes a message. Its entry words are at `words[e..]`. `row` is its row if another queue keeps
    * it already, else -1. Returns the row, still -1 if nobody keeps the message. If the message
@@ -67,17 +69,17 @@ export interface Queue extends QueueEnd, MessageTarget {
   /** Set by the shard while the queue is on its list of queues to `pump`. */
   woken: boolean
 
-  /**
-   * Applies settings that a policy has changed. What a queue has for life, such as its type, stays.
-   */
+  /** Applies settings that a policy or an alteration has changed. */
   configure(settings: QueueSettings): void
   /** Somebody has used the queue without consuming: the time of `x-expires` begins anew. */
   used(): void
   /** Messages that wait for a consumer. */
   readyCount(): number
-  /** Size of their bodies together: an estimate for those that a restart has found on disk. */
+  /** Messages that wait for their delivery time, or for a delayed retry. They are not ready. */
+  delayedCount(): number
+  /** Size of the bodies of both together: an estimate for those that a restart has found on disk. */
   readyBytes(): number
-  /** When the oldest of them came, in the clock's milliseconds; 0: there is none, or nobody knows. */
+  /** When the oldest ready one came, in the clock's milliseconds; 0: there is none, or nobody knows. */
   oldestArrival(): number
   /** The timestamp that the publisher of the next one has given it, in seconds since 1970; 0: none. */
   headTimestamp(): number
@@ -101,4 +103,9 @@ export interface Queue extends QueueEnd, MessageTarget {
   purge(): number
   /** The queue is gone, with all that it holds. */
   destroy(): void
+}
+
+/** The messages that a purge would drop. */
+export function waitingCount(queue: Queue): number {
+  return queue.readyCount() + queue.delayedCount()
 }

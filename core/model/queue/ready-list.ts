@@ -7,8 +7,8 @@
 // - Messages that consumers gave back are in a heap by position. So are those that are not
 //   persistent and can't be moved to disk while their neighbours are.
 
-import { EntryFlag } from '../../shared/bus/wire.ts'
-import { idleCapacityMax, noInts } from '../../shared/bytes/empty.ts'
+import { EntryFlag } from '../../../shared/bus/wire.ts'
+import { idleCapacityMax, noInts } from '../../../shared/bytes/empty.ts'
 import type { SizedSpan } from '../log/log.ts'
 import { levelOf } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'

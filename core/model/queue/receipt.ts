@@ -7,6 +7,8 @@ export interface AnswerListener {
    * returned for the message.
    */
   answered(sequence: number, refused: boolean): void
+  /** Names a target that has refused the message: after `Receipt.placed`, or before `answered`. */
+  refusedBy?(sequence: number, target: number): void
 }
 
 /**

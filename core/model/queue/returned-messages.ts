@@ -1,7 +1,7 @@
 // The messages that were given back to a queue, by position. A heap is enough to deliver them. When
 // an operator looks among them, they are sorted once, so that each can be found and removed cheaply.
 
-import { noDoubles, noInts } from '../../shared/bytes/empty.ts'
+import { noDoubles, noInts } from '../../../shared/bytes/empty.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { ClearedMessages } from './cleared-messages.ts'
 import { PositionHeap } from './position-heap.ts'

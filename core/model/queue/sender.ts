@@ -8,8 +8,8 @@ import {
   extentsMax,
   extentWords,
   Record,
-} from '../../shared/bus/wire.ts'
-import { highWord, lowWord } from '../../shared/bytes/words.ts'
+} from '../../../shared/bus/wire.ts'
+import { highWord, lowWord } from '../../../shared/bytes/words.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { Consumer, ConsumerChannel, ConsumerRing } from './consumer.ts'
 import { Block } from './consumer.ts'

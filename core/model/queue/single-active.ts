@@ -8,10 +8,13 @@ export class SingleActive {
   private readonly queue: Queue
   /** All consumers: the highest priority first, and among equals the oldest. */
   private readonly line: Consumer[] = []
-  private active: Consumer | undefined = undefined
+  active: Consumer | undefined = undefined
+  private readonly onChanged: (consumer: Consumer) => void
 
-  constructor(queue: Queue) {
+  /** `onChanged` is called for each consumer that has become the active one, or no longer is. */
+  constructor(queue: Queue, onChanged: (consumer: Consumer) => void) {
     this.queue = queue
+    this.onChanged = onChanged
   }
 
   add(consumer: Consumer): void {
@@ -37,21 +40,34 @@ export class SingleActive {
   /** The consumer was the active one under the last leader of a cluster. */
   restore(consumer: Consumer): void {
     if (this.active !== undefined) this.queue.consumers.block(this.active, Block.waiting)
-    this.active = consumer
+    this.activate(consumer)
     this.elect()
   }
 
-  /** In a quorum queue, the active one gives way to a higher priority as soon as it has settled everything. */
+  /**
+   * In a quorum queue, the active one gives way as soon as it has settled everything: to a higher priority, or
+   * after a timeout to any other.
+   */
   elect(): void {
     const { queue } = this
-    const first = this.line[0]
+    const first = this.line.find(({ blocked }) => (blocked & Block.timeout) === 0)
     if (first === undefined) return
-    this.active ??= first
-    if (first.priority > this.active.priority && queue.settings.type === 'quorum') {
-      queue.consumers.block(this.active, Block.waiting)
-      if (this.active.unacked > 0) return
-      this.active = first
+    let next = this.active ?? first
+    const givesWay = first.priority > next.priority || (next.blocked & Block.timeout) !== 0
+    if (givesWay && queue.settings.type === 'quorum') {
+      queue.consumers.block(next, Block.waiting)
+      if (next.unacked > 0) return
+      next = first
     }
-    queue.unblock(this.active, Block.waiting)
+    this.activate(next)
+    queue.unblock(next, Block.waiting)
+  }
+
+  private activate(consumer: Consumer): void {
+    const last = this.active
+    if (last === consumer) return
+    this.active = consumer
+    if (last !== undefined) this.onChanged(last)
+    this.onChanged(consumer)
   }
 }

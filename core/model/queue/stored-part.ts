@@ -2,7 +2,7 @@
 // the first of them, which were read back (or have never left memory) so that they can be delivered
 // at once.
 
-import { noDoubles, noInts } from '../../shared/bytes/empty.ts'
+import { noDoubles, noInts } from '../../../shared/bytes/empty.ts'
 import type { SizedSpan } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import { ArrivalMarks } from './arrival-marks.ts'

@@ -3,7 +3,7 @@
 // When it is full, the settled ones are squeezed out. So a delivery that is held for long costs
 // one row, however many come after it.
 
-import { idleCapacityMax, noDoubles, noInts } from '../../shared/bytes/empty.ts'
+import { idleCapacityMax, noDoubles, noInts } from '../../../shared/bytes/empty.ts'
 
 /** V8 keeps typed arrays of up to 64 bytes in its heap, which is much cheaper. */
 const firstCapacity = 8

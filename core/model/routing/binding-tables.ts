@@ -1,7 +1,7 @@
 // Makes the binding tables by which a shard routes messages, one for each exchange.
 
-import { assert } from '../../shared/assert.ts'
-import type { BindingTables } from '../../shared/topology/records.ts'
+import { assert } from '../../../shared/assert.ts'
+import type { BindingTables } from '../../../shared/topology/records.ts'
 import { exchangeTypeOf } from './exchange-types.ts'
 import { DefaultTable } from './key-tables.ts'
 

@@ -1,8 +1,8 @@
 // Orders the exchanges of a vhost, so that each is deeper than all exchanges that lead to it. The order
 // follows from the topology alone, so all shards find the same one.
 
-import type { ExchangeRecord, VhostRecord } from '../../shared/topology/records.ts'
-import type { Topology } from '../../shared/topology/topology.ts'
+import type { ExchangeRecord, VhostRecord } from '../../../shared/topology/records.ts'
+import type { Topology } from '../../../shared/topology/topology.ts'
 
 /** The exchanges of one cycle share one object. */
 type Depths = Map<ExchangeRecord, { readonly depth: number; readonly deduplicating: number }>
@@ -58,8 +58,7 @@ function depthsIn(vhost: VhostRecord): Depths {
       for (const source of sources.get(exchange) ?? []) {
         const before = depths.get(source)?.depth
         if (before === undefined) group.add(source)
-        // Earlier versions put cycles behind all other exchanges, and a cluster must not have opposite orders.
-        depth = Math.max(depth, (before ?? successors.size) + 1)
+        else depth = Math.max(depth, before + 1)
       }
     }
     const deduplicating = [...group].filter((each) => each.deduplication !== undefined).length

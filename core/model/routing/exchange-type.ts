@@ -1,8 +1,8 @@
 // The interface of exchange types.
 
-import type { FieldTable } from '../../shared/message/value.ts'
-import type { QueueTypeName } from '../../shared/queue-settings.ts'
-import type { BindingTable } from '../../shared/topology/records.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import type { QueueTypeName } from '../../../shared/queue-settings.ts'
+import type { BindingTable } from '../../../shared/topology/records.ts'
 
 /** A binding that a client asks for. */
 export interface BindingDraft {

@@ -1,7 +1,7 @@
 // All exchange types, by their names in `exchange.declare`.
 
-import type { FieldTable, FieldValue } from '../../shared/message/value.ts'
-import { fieldOf, integerOf, textOf } from '../../shared/message/value.ts'
+import type { FieldTable, FieldValue } from '../../../shared/message/value.ts'
+import { fieldOf, integerOf, textOf } from '../../../shared/message/value.ts'
 import type { ExchangeType } from './exchange-type.ts'
 import { federationExchange } from './federation-exchange.ts'
 import {
@@ -11,6 +11,8 @@ import {
   randomExchange,
 } from './hash-exchanges.ts'
 import { headersExchange } from './headers-exchange.ts'
+import { historyExchange } from './history-exchange.ts'
+import { jmsTopicExchange } from './jms-topic-exchange.ts'
 import { directExchange, fanoutExchange, topicExchange } from './key-tables.ts'
 
 const types: ReadonlyMap<string, ExchangeType> = new Map([
@@ -22,6 +24,8 @@ const types: ReadonlyMap<string, ExchangeType> = new Map([
   ['x-modulus-hash', modulusHashExchange],
   ['x-random', randomExchange],
   ['x-local-random', localRandomExchange],
+  ['x-jms-topic', jmsTopicExchange],
+  ['x-recent-history', historyExchange],
   ['x-federation-upstream', federationExchange],
 ])
 

@@ -1,8 +1,8 @@
 // The exchange type x-federation-upstream, which federation links of Warren and RabbitMQ declare at their
 // upstream. It is a fanout exchange that leaves out the messages which the downstream would drop.
 
-import { hopsIn, mayHop, receivedFrom } from '../../shared/links/hops.ts'
-import { fieldOf, integerOf, textOf } from '../../shared/message/value.ts'
+import { hopsIn, mayHop, receivedFrom } from '../../../shared/links/hops.ts'
+import { fieldOf, integerOf, textOf } from '../../../shared/message/value.ts'
 import type { ExchangeType } from './exchange-type.ts'
 import { fanoutExchange } from './key-tables.ts'
 

@@ -1,17 +1,17 @@
 // Exchange types that send each message to one of their targets: x-consistent-hash and x-modulus-hash choose
 // by a hash, x-random and x-local-random by chance.
 
-import type { FieldTable, FieldValue } from '../../shared/message/value.ts'
-import { fieldOf, textOf } from '../../shared/message/value.ts'
-import { wrongValue } from '../../shared/message/wrong-value.ts'
-import { hashBytes, hashText, mixHash } from '../../shared/placement.ts'
+import type { FieldTable, FieldValue } from '../../../shared/message/value.ts'
+import { fieldOf, textOf } from '../../../shared/message/value.ts'
+import { wrongValue } from '../../../shared/message/wrong-value.ts'
+import { hashBytes, hashText, mixHash } from '../../../shared/placement.ts'
 import type {
   BindingRecord,
   BindingTable,
   RouteInput,
   RouteTarget,
   TargetSink,
-} from '../../shared/topology/records.ts'
+} from '../../../shared/topology/records.ts'
 import type { BindingDraft, BindingFault, ExchangeType } from './exchange-type.ts'
 import { acceptAll } from './exchange-type.ts'
 import { TargetSet } from './target-set.ts'
@@ -47,7 +47,7 @@ export const consistentHashExchange: ExchangeType = {
   createTable: (args: FieldTable): BindingTable => new ConsistentHashTable(args),
 }
 
-/** x-modulus-hash: chooses by the hash of the routing key, modulo the number of targets. */
+/** x-modulus-hash: chooses by the hash of the routing key, modulo the number of bindings. */
 export const modulusHashExchange: ExchangeType = {
   checkArguments: acceptAll,
   checkBinding: acceptAll,
@@ -159,22 +159,23 @@ class ConsistentHashTable implements BindingTable {
 class ModulusHashTable implements BindingTable {
   readonly cacheable = true
   readonly matchesEveryKey = false
-  readonly #targets = new TargetSet()
+  /** As in RabbitMQ, a target that is bound with several keys gets a share for each. */
+  readonly #bindings = new Set<BindingRecord>()
   #sorted: RouteTarget[] | undefined = undefined
 
   add(binding: BindingRecord): void {
-    this.#targets.add(binding.destination)
+    this.#bindings.add(binding)
     this.#sorted = undefined
   }
 
   remove(binding: BindingRecord): void {
-    this.#targets.remove(binding.destination)
+    this.#bindings.delete(binding)
     this.#sorted = undefined
   }
 
   match(input: RouteInput, out: TargetSink): void {
     // Targets are sorted by name, so that all shards choose the same one, whatever the order of bindings.
-    this.#sorted ??= this.#targets.items.toSorted(byName)
+    this.#sorted ??= Array.from(this.#bindings, ({ destination }) => destination).sort(byName)
     if (this.#sorted.length === 0) return
     const hash = mixHash(hashBytes(input.bytes, input.keyStart, input.keyEnd))
     out.push(this.#sorted[hash % this.#sorted.length] as RouteTarget)

@@ -1,24 +1,23 @@
 // The exchange type headers, which compares the arguments of a binding with the headers of a message.
 
-import { hashSeed } from '../../shared/bytes/hash-seed.ts'
-import { sameFieldValue } from '../../shared/message/field-equality.ts'
-import type { FieldTable, FieldValue } from '../../shared/message/value.ts'
-import { fieldOf, fieldTypeName } from '../../shared/message/value.ts'
-import { anyOf, wrongArgument } from '../../shared/message/wrong-value.ts'
-import { mapKey } from '../../shared/text-map.ts'
+import { hashSeed } from '../../../shared/bytes/hash-seed.ts'
+import { sameFieldValue } from '../../../shared/message/field-equality.ts'
+import type { FieldValue } from '../../../shared/message/value.ts'
+import { fieldOf, fieldTypeName } from '../../../shared/message/value.ts'
+import { anyOf, wrongArgument } from '../../../shared/message/wrong-value.ts'
+import { mapKey } from '../../../shared/text-map.ts'
 import type {
   BindingRecord,
   BindingTable,
   RouteInput,
   RouteTarget,
   TargetSink,
-} from '../../shared/topology/records.ts'
+} from '../../../shared/topology/records.ts'
 import type { BindingDraft, BindingFault, ExchangeType } from './exchange-type.ts'
 import { acceptAll } from './exchange-type.ts'
+import { indexHeaders, stepsPerHeader } from './header-index.ts'
 import { TargetSet } from './target-set.ts'
 
-/** To decode a header takes about so many steps (see RouteInput). */
-const stepsPerHeader = 16
 /** V8 hashes numbers without a seed. The factor is below 1, so that large ones do not all become infinite. */
 const secretFactor = 0.5 + hashSeed / 2 ** 31
 const MATCH_KEY = 'x-match'
@@ -53,6 +52,8 @@ interface Pattern {
   seen: number
 }
 
+type Headers = ReadonlyMap<string, FieldValue>
+
 interface Field {
   readonly key: string
   /** Undefined matches any value. */
@@ -62,10 +63,6 @@ interface Field {
 
 /** Equal values have the same token, but not only those. Undefined stands for any value. */
 type Token = string | number | boolean | undefined
-
-/** The headers of the message that is being routed, by key. All exchanges on its route share them. */
-const headers = new Map<string, FieldValue>()
-let indexedTable: FieldTable | undefined
 
 /**
  * A message is compared only with the patterns that are listed under one of its headers. A pattern with `any` is
@@ -108,7 +105,7 @@ class HeadersTable implements BindingTable {
     this.#always.collect(out)
     const table = input.facts.headers()
     if (table === undefined) return
-    indexHeaders(table)
+    const headers = indexHeaders(table)
     input.steps += Math.max(stepsPerHeader * table.length, input.facts.stepsPerRead ?? 0)
     this.#stamp++
     // A key that is repeated must not lead through its lists again.
@@ -116,19 +113,24 @@ class HeadersTable implements BindingTable {
       const byToken = this.#lists.get(key)
       const value = headers.get(key)
       if (byToken === undefined || value === undefined) continue
-      this.#compare(byToken.get(undefined), input, out)
-      this.#compare(byToken.get(tokenOf(value)), input, out)
+      this.#compare(byToken.get(undefined), headers, input, out)
+      this.#compare(byToken.get(tokenOf(value)), headers, input, out)
     }
   }
 
-  #compare(list: ReadonlySet<Pattern> | undefined, input: RouteInput, out: TargetSink): void {
+  #compare(
+    list: ReadonlySet<Pattern> | undefined,
+    headers: Headers,
+    input: RouteInput,
+    out: TargetSink,
+  ): void {
     if (list === undefined) return
     for (const pattern of list) {
       input.steps++
       if (pattern.seen === this.#stamp) continue
       pattern.seen = this.#stamp
       input.steps += pattern.fields.length
-      if (matches(pattern)) out.push(pattern.target)
+      if (matches(pattern, headers)) out.push(pattern.target)
     }
   }
 
@@ -159,7 +161,7 @@ function patternOf(binding: BindingRecord): Pattern {
   return { target: binding.destination, all: mode.startsWith('all'), fields, seen: 0 }
 }
 
-function matches(pattern: Pattern): boolean {
+function matches(pattern: Pattern, headers: Headers): boolean {
   for (const { key, wanted } of pattern.fields) {
     const header = headers.get(key)
     const hit = header !== undefined && (wanted === undefined || sameFieldValue(wanted, header))
@@ -167,13 +169,6 @@ function matches(pattern: Pattern): boolean {
   }
   // No field has decided it. So all have matched, or none has.
   return pattern.all
-}
-
-function indexHeaders(table: FieldTable): void {
-  if (table === indexedTable) return
-  indexedTable = table
-  headers.clear()
-  for (const [key, value] of table) if (!headers.has(key)) headers.set(key, value)
 }
 
 /** Writes a value as an Erlang term, since RabbitMQ's error texts have it so. */

@@ -1,18 +1,18 @@
 // The exchange types direct, fanout and topic, and the default exchange. They look at nothing but the
 // routing key.
 
-import { ByteMap } from '../../shared/bytes/byte-map.ts'
-import { isTooDeep, topicLevelsMax } from '../../shared/message/mqtt-topic.ts'
-import { topicFilterArgument, topicToRoutingKey } from '../../shared/message/native-part.ts'
-import type { FieldTable } from '../../shared/message/value.ts'
-import { fieldOf, textOf } from '../../shared/message/value.ts'
+import { ByteMap } from '../../../shared/bytes/byte-map.ts'
+import { isTooDeep, topicLevelsMax } from '../../../shared/message/mqtt-topic.ts'
+import { topicFilterArgument, topicToRoutingKey } from '../../../shared/message/native-part.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import { fieldOf, textOf } from '../../../shared/message/value.ts'
 import type {
   BindingRecord,
   BindingTable,
   QueueRecord,
   RouteInput,
   TargetSink,
-} from '../../shared/topology/records.ts'
+} from '../../../shared/topology/records.ts'
 import type { BindingDraft, ExchangeType } from './exchange-type.ts'
 import { acceptAll } from './exchange-type.ts'
 import { TargetSet } from './target-set.ts'

@@ -2,21 +2,21 @@
 // and the further routing keys in the headers CC and BCC. Each queue is found once, even if several bindings
 // lead to it.
 
-import { hasPacketIdKey, isFolded, NativePart } from '../../shared/message/native-part.ts'
+import { hasPacketIdKey, isFolded, NativePart } from '../../../shared/message/native-part.ts'
 import type {
   ExchangeRecord,
   MessageFacts,
   QueueRecord,
   RouteTarget,
   VhostRecord,
-} from '../../shared/topology/records.ts'
+} from '../../../shared/topology/records.ts'
 import { TargetList } from './target-list.ts'
 
 /** A message may pass thousands of exchanges that are bound to each other. */
 const stepsPerExchange = 4
 const stepsPerJudgement = 16
 /** The search for one message cannot be divided, so it is given up after so many steps: some tenths of a second. */
-const routeStepsMax = 8_000_000
+export const routeStepsMax = 8_000_000
 
 /** Where a message goes. The router fills the same object again for the next message. */
 export interface Route {
@@ -30,6 +30,8 @@ export interface Route {
    * queues that these will lead to.
    */
   readonly deduplicatedBy: ExchangeRecord[]
+  /** The exchanges on the way that keep a history of their messages. */
+  readonly keptBy: ExchangeRecord[]
   /** Until the topology changes, all messages with the same exchange and keys have this route. */
   cacheable: boolean
   /** What it has cost to find the route (see RouteInput). */
@@ -44,37 +46,43 @@ export function newRoute(): Route {
     queues: [],
     delayedBy: [],
     deduplicatedBy: [],
+    keptBy: [],
     cacheable: true,
     steps: 0,
     isTooCostly: false,
   }
 }
 
-/** A message about which deduplicating exchanges were asked whether it is a duplicate. */
-export interface JudgedMessage {
-  /** Where the route begins. */
-  readonly origin: {
-    readonly exchange: ExchangeRecord
-    /** The exchange has delayed the message until now, and must not delay it again. */
-    readonly isReleased?: boolean
-  }
+/** How the search for a message differs from that for a new publish. */
+export interface RouteRules {
+  /** Where the route begins, whatever exchange the message names. */
+  readonly origin?: RouteOrigin
   /** Exchanges at which the route begins too. */
-  readonly furtherStarts: readonly ExchangeRecord[] | undefined
-  /** What the searches have cost that led to its questions. They count towards `routeStepsMax`. */
-  readonly earlierSteps: number
-  /** Whether `exchange` lets the message pass; undefined: it has not answered yet. */
-  judgementOf(exchange: ExchangeRecord): boolean | undefined
+  readonly furtherStarts?: readonly ExchangeRecord[] | undefined
+  /** What earlier searches for the message have cost. They count towards `routeStepsMax`. */
+  readonly earlierSteps?: number
+  readonly ignoresDelays?: boolean
+  readonly ignoresDuplicates?: boolean
+  /** Whether a deduplicating `exchange` lets the message pass; undefined: it has not answered yet. */
+  judgementOf?(exchange: ExchangeRecord): boolean | undefined
   /** The number that `exchange` has drawn for the message before, or else one from `draw`. */
-  randomFor(exchange: ExchangeRecord, draw: () => number): number
+  randomFor?(exchange: ExchangeRecord, draw: () => number): number
+  /** The bindings of `exchange` have found `targets`. The message goes on to what is left in that list. */
+  onMatched?(exchange: ExchangeRecord, targets: TargetList): void
+  /** `exchange` passes the message to its alternate, which may be missing. */
+  onAlternate?(exchange: ExchangeRecord): void
 }
 
-/** A message that is only tried, and hears what each exchange does with it. */
-export interface ObservedMessage extends JudgedMessage {
-  /** The bindings of `exchange` have found `targets`. The message goes on to what is left in that list. */
-  onMatched(exchange: ExchangeRecord, targets: TargetList): void
-  /** `exchange` passes the message to its alternate, which may be missing. */
-  onAlternate(exchange: ExchangeRecord): void
+export interface RouteOrigin {
+  readonly exchange: ExchangeRecord
+  /** The exchange has delayed the message until now, so it is not asked again whether that is a duplicate. */
+  readonly isReleased?: boolean
 }
+
+/** For a message that comes from a queue. It is no new publish, and so no duplicate. */
+export const fromQueue: RouteRules = { ignoresDuplicates: true }
+/** No exchange delays the message or drops it as a duplicate. */
+export const unhindered: RouteRules = { ignoresDelays: true, ignoresDuplicates: true }
 
 /** The facts of a message without headers and properties. */
 export const noFacts: MessageFacts = {
@@ -103,13 +111,7 @@ export class Router {
   readonly #work: ExchangeRecord[] = []
   #current: ExchangeRecord | undefined = undefined
   #stamp = 0
-  #ignoresDelays = false
-  #ignoresDuplicates = false
-  /** The exchange that has delayed the message until now, and must not delay it again. */
-  #releasedBy: ExchangeRecord | undefined = undefined
-  /** The message, if exchanges were asked whether it is a duplicate. */
-  #judged: JudgedMessage | undefined = undefined
-  #observed: ObservedMessage | undefined = undefined
+  #rules: RouteRules | undefined = undefined
   // The routing keys from CC and BCC: start and end of each in the bytes of the input.
   readonly #extraKeys: number[] = []
   /** Whether the only one of these keys is that of an MQTT packet id. It is not valid if there are none. */
@@ -125,7 +127,7 @@ export class Router {
       topicStart: 0,
       topicEnd: 0,
       facts: noFacts,
-      random: () => this.#judged?.randomFor(this.#current as ExchangeRecord, random) ?? random(),
+      random: () => this.#rules?.randomFor?.(this.#current as ExchangeRecord, random) ?? random(),
       steps: 0,
     }
   }
@@ -145,100 +147,11 @@ export class Router {
     extraSize: number,
     facts: MessageFacts,
     into: Route,
-  ): void {
-    const exchangeEnd = exchangeAndKeyAt + 1 + (bytes[exchangeAndKeyAt] as number)
-    const exchange = vhost.exchangesByBytes.find(bytes, exchangeAndKeyAt + 1, exchangeEnd)
-    this.routeFrom(exchange, bytes, exchangeAndKeyAt, extraAt, extraSize, facts, into)
-  }
-
-  /** Does the same as `route`, but no exchange delays the message or drops it as a duplicate. */
-  routeNow(
-    vhost: VhostRecord,
-    bytes: Uint8Array,
-    exchangeAndKeyAt: number,
-    extraAt: number,
-    extraSize: number,
-    facts: MessageFacts,
-    into: Route,
-  ): void {
-    this.#ignoresDelays = true
-    this.routeOnward(vhost, bytes, exchangeAndKeyAt, extraAt, extraSize, facts, into)
-    this.#ignoresDelays = false
-  }
-
-  /** Does the same as `route`, for a message that comes from a queue. It is no new publish, and so no duplicate. */
-  routeOnward(
-    vhost: VhostRecord,
-    bytes: Uint8Array,
-    exchangeAndKeyAt: number,
-    extraAt: number,
-    extraSize: number,
-    facts: MessageFacts,
-    into: Route,
-  ): void {
-    this.#ignoresDuplicates = true
-    this.route(vhost, bytes, exchangeAndKeyAt, extraAt, extraSize, facts, into)
-    this.#ignoresDuplicates = false
-  }
-
-  /** Does the same as `routeFrom`, for a message that `exchange` has delayed until now. */
-  routeReleased(
-    exchange: ExchangeRecord,
-    bytes: Uint8Array,
-    exchangeAndKeyAt: number,
-    extraAt: number,
-    extraSize: number,
-    facts: MessageFacts,
-    into: Route,
-  ): void {
-    this.#releasedBy = exchange
-    this.routeFrom(exchange, bytes, exchangeAndKeyAt, extraAt, extraSize, facts, into)
-    this.#releasedBy = undefined
-  }
-
-  /** Does the same as `routeFrom`, for a message about which deduplicating exchanges were asked. */
-  routeJudged(
-    message: JudgedMessage,
-    bytes: Uint8Array,
-    exchangeAndKeyAt: number,
-    extraAt: number,
-    extraSize: number,
-    facts: MessageFacts,
-    into: Route,
-  ): void {
-    const { exchange, isReleased } = message.origin
-    this.#judged = message
-    if (isReleased === true) this.#releasedBy = exchange
-    this.routeFrom(exchange, bytes, exchangeAndKeyAt, extraAt, extraSize, facts, into)
-    this.#releasedBy = undefined
-    this.#judged = undefined
-  }
-
-  /** Does the same as `routeJudged`, for a message whose head begins `bytes`. */
-  routeObserved(
-    message: ObservedMessage,
-    bytes: Uint8Array,
-    extraAt: number,
-    extraSize: number,
-    facts: MessageFacts,
-    into: Route,
-  ): void {
-    this.#observed = message
-    this.routeJudged(message, bytes, 0, extraAt, extraSize, facts, into)
-    this.#observed = undefined
-  }
-
-  /** Does the same as `route`, but begins at `exchange`, whatever exchange the message names. */
-  routeFrom(
-    exchange: ExchangeRecord | undefined,
-    bytes: Uint8Array,
-    exchangeAndKeyAt: number,
-    extraAt: number,
-    extraSize: number,
-    facts: MessageFacts,
-    into: Route,
+    rules?: RouteRules,
   ): void {
     const keySizeAt = exchangeAndKeyAt + 1 + (bytes[exchangeAndKeyAt] as number)
+    const exchange =
+      rules?.origin?.exchange ?? vhost.exchangesByBytes.find(bytes, exchangeAndKeyAt + 1, keySizeAt)
     const keyStart = keySizeAt + 1
     const keyEnd = keyStart + (bytes[keySizeAt] as number)
     this.#extraKeys.length = 0
@@ -247,7 +160,9 @@ export class Router {
       if (bytes[extraAt] !== 0) this.#readExtraKeys(bytes, extraAt, extraSize)
       this.#findTopic(bytes, extraAt, extraSize, keyStart, keyEnd)
     }
+    this.#rules = rules
     this.#start(exchange, bytes, keyStart, keyEnd, facts, into)
+    this.#rules = undefined
   }
 
   #readExtraKeys(bytes: Uint8Array, extraAt: number, extraSize: number): void {
@@ -289,9 +204,10 @@ export class Router {
     into.cacheable = true
     into.isTooCostly = false
     this.#queueCount = 0
-    this.#input.steps = this.#judged?.earlierSteps ?? 0
+    this.#input.steps = this.#rules?.earlierSteps ?? 0
     if (into.delayedBy.length > 0) into.delayedBy.length = 0
     if (into.deduplicatedBy.length > 0) into.deduplicatedBy.length = 0
+    if (into.keptBy.length > 0) into.keptBy.length = 0
     if (exchange !== undefined) this.#traverse(exchange, bytes, keyStart, keyEnd, facts, into)
     into.steps = this.#input.steps
     // The array is cut only now. If it were emptied first, it would have to grow again for each message.
@@ -314,7 +230,7 @@ export class Router {
     this.#stamp++
     exchange.routeMark = this.#stamp
     this.#work.push(exchange)
-    const starts = this.#judged?.furtherStarts
+    const starts = this.#rules?.furtherStarts
     if (starts !== undefined) for (const start of starts) this.#reach(start, into)
     for (;;) {
       const next = this.#work.pop()
@@ -335,6 +251,7 @@ export class Router {
     this.#queueCount = 0
     into.delayedBy.length = 0
     into.deduplicatedBy.length = 0
+    into.keptBy.length = 0
     into.cacheable = false
     into.isTooCostly = true
   }
@@ -353,7 +270,8 @@ export class Router {
     const byRoutingKey = targets.count
     if (this.#extraKeys.length > 0) this.#matchExtraKeys(exchange)
     if (!table.cacheable) into.cacheable = false
-    this.#observed?.onMatched(exchange, targets)
+    if (table.historyLength !== undefined) into.keptBy.push(exchange)
+    this.#rules?.onMatched?.(exchange, targets)
     // A message is not routed just because queues keep its packet id.
     if ((this.#isPacketIdKey ? byRoutingKey : targets.count) === 0) this.#visitAlternate(exchange)
     for (let i = 0; i < targets.count; i++) this.#reach(targets.items[i] as RouteTarget, into)
@@ -361,8 +279,10 @@ export class Router {
 
   /** Whether a deduplicating exchange has dropped the message, or still has to be asked. */
   #isDropped(exchange: ExchangeRecord, into: Route): boolean {
-    if (this.#ignoresDuplicates || exchange === this.#releasedBy) return false
-    const isThrough = this.#judged?.judgementOf(exchange)
+    const rules = this.#rules
+    if (rules?.ignoresDuplicates === true) return false
+    if (rules?.origin?.isReleased === true && exchange === rules.origin.exchange) return false
+    const isThrough = rules?.judgementOf?.(exchange)
     if (isThrough === undefined) into.deduplicatedBy.push(exchange)
     this.#input.steps += stepsPerJudgement + (this.#input.facts.stepsPerRead ?? 0)
     return isThrough !== true
@@ -370,7 +290,7 @@ export class Router {
 
   #isHeldBack(exchange: ExchangeRecord, into: Route): boolean {
     into.cacheable = false
-    if (this.#ignoresDelays || this.#input.facts.delay() <= 0) return false
+    if (this.#rules?.ignoresDelays === true || this.#input.facts.delay() <= 0) return false
     into.delayedBy.push(exchange)
     return true
   }
@@ -389,7 +309,7 @@ export class Router {
 
   #visitAlternate(exchange: ExchangeRecord): void {
     if (exchange.alternate === undefined) return
-    this.#observed?.onAlternate(exchange)
+    this.#rules?.onAlternate?.(exchange)
     const alternate = exchange.vhost.exchanges.get(exchange.alternate)
     // Alternate exchanges can form a loop. The mark ends it.
     if (alternate === undefined || alternate.routeMark === this.#stamp) return

@@ -2,7 +2,7 @@
 // array whose `length` is set to 0 gives its memory back and has to grow again, so this list keeps a count
 // instead.
 
-import type { RouteTarget } from '../../shared/topology/records.ts'
+import type { RouteTarget } from '../../../shared/topology/records.ts'
 
 export class TargetList {
   /** Only the first `count` items are valid. The others are left from earlier messages. */

@@ -1,7 +1,7 @@
 // The different targets of one binding key. Several bindings can lead to the same target and differ only in
 // their arguments, so the set counts the bindings of each one.
 
-import type { RouteTarget, TargetSink } from '../../shared/topology/records.ts'
+import type { RouteTarget, TargetSink } from '../../../shared/topology/records.ts'
 
 // Up to this size, it is faster to search the array than a map.
 const SCAN_MAX = 16

@@ -8,9 +8,9 @@
 //   slot   [node, child, word (5 integers), unused]; child is 0 in an empty slot. A slot has 32 bytes, so
 //          that it lies in one cache line.
 
-import { ByteIndex } from '../../shared/bytes/byte-index.ts'
-import { hashSeed } from '../../shared/bytes/hash-seed.ts'
-import { encodeUtf8 } from '../../shared/bytes/utf8.ts'
+import { ByteIndex } from '../../../shared/bytes/byte-index.ts'
+import { hashSeed } from '../../../shared/bytes/hash-seed.ts'
+import { encodeUtf8 } from '../../../shared/bytes/utf8.ts'
 
 /** Means that there is no child. The root has the number 0, and is never a child. */
 export const NO_CHILD = 0

@@ -6,7 +6,7 @@
 // lines: that of the edge, which contains the bytes of its word, and that of the node. Nodes are numbers, and
 // the edges of all nodes are in one hash table (topic-edges.ts).
 
-import type { RouteTarget, TargetSink } from '../../shared/topology/records.ts'
+import type { RouteTarget, TargetSink } from '../../../shared/topology/records.ts'
 import { TargetSet } from './target-set.ts'
 import { EdgeTable, NO_CHILD, POSITIONS_PER_SET, TopicKey } from './topic-edges.ts'
 

@@ -1,8 +1,9 @@
 // The argument x-stream-offset: where in a stream a consumer begins to read.
 
-import type { FieldTable, FieldValue } from '../../shared/message/value.ts'
-import { fieldOf, integerOf } from '../../shared/message/value.ts'
-import type { OffsetSpec } from '../../shared/stream/log-cursor.ts'
+import type { FieldTable, FieldValue } from '../../../shared/message/value.ts'
+import { fieldOf, integerOf } from '../../../shared/message/value.ts'
+import { intervalMs } from '../../../shared/stream/interval.ts'
+import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
 
 /**
  * Reads the argument: `first`, `last`, `next` (the default), an interval before now (`5m`), a
@@ -22,31 +23,9 @@ export function offsetSpecOf(args: FieldTable, now: number): OffsetSpec | string
   return offsetSpecOfText(field, now)
 }
 
-/**
- * The milliseconds in an interval such as `7D`, with the units Y, M, D, h, m and s. Undefined for
- * any other text.
- */
-export function intervalMs(text: string): number | undefined {
-  const match = /^(\d+)([YMDhms])$/.exec(text)
-  const unit = unitMs[match?.[2] ?? '']
-  const count = Number(match?.[1])
-  return unit === undefined || count === 0 ? undefined : count * unit
-}
-
 function offsetSpecOfText(field: FieldValue, now: number): OffsetSpec | string {
   const text = String(field.value)
   if (text === 'first' || text === 'last' || text === 'next') return { kind: text }
   const ms = intervalMs(text)
   return ms === undefined ? 'invalid_max_age' : { kind: 'timestamp', value: now - ms }
-}
-
-const dayMs = 86_400_000
-
-const unitMs: Readonly<Record<string, number>> = {
-  Y: 365 * dayMs,
-  M: 30 * dayMs,
-  D: dayMs,
-  h: 3_600_000,
-  m: 60_000,
-  s: 1000,
 }

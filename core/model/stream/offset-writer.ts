@@ -2,7 +2,7 @@
 // of a cluster are nearly full, a shard writes only a few of them a second. The others wait, and since only the latest
 // offset of a name matters, their number is limited. Clients can query them meanwhile.
 
-import { NodeWord } from '../../shared/bus/link.ts'
+import { NodeWord } from '../../../shared/bus/link.ts'
 import type { StreamLog } from '../log/stream-log.ts'
 import type { ShardClock } from '../time/clock.ts'
 import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'

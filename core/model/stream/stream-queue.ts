@@ -2,26 +2,34 @@
 // each consumer has its own place. Published messages go straight to the log and are not kept in
 // memory. What consumers read comes back from the log, a little ahead of what they may be sent.
 
-import { EntryFlag } from '../../shared/bus/wire.ts'
-import { fitsShortstr } from '../../shared/bytes/utf8.ts'
-import { keepNewest } from '../../shared/keep-newest.ts'
-import type { QueueSettings } from '../../shared/queue-settings.ts'
-import type { StreamEnd } from '../../shared/stream/chunk.ts'
-import type { PublishingId } from '../../shared/stream/publishing-id.ts'
-import { TextMap } from '../../shared/text-map.ts'
+import { EntryFlag } from '../../../shared/bus/wire.ts'
+import { fitsShortstr } from '../../../shared/bytes/utf8.ts'
+import { keepNewest } from '../../../shared/keep-newest.ts'
+import type { QueueSettings } from '../../../shared/queue-settings.ts'
+import type { StreamEnd } from '../../../shared/stream/chunk.ts'
+import { emptyEnd } from '../../../shared/stream/chunk.ts'
+import { intervalMs } from '../../../shared/stream/interval.ts'
+import type { PublishingId } from '../../../shared/stream/publishing-id.ts'
+import { TextMap } from '../../../shared/text-map.ts'
 import type { Log } from '../log/log.ts'
 import type { StreamLog, StreamOwner, StreamSettings } from '../log/stream-log.ts'
+import { copyWriter } from '../log/stream-log.ts'
 import type { Consumer, ConsumerChannel } from '../queue/consumer.ts'
 import { ConsumerRing } from '../queue/consumer.ts'
 import type { DeliveryHolder } from '../queue/delivery-holder.ts'
-import type { GetOutcome, Queue } from '../queue/queue.ts'
+import type { GetOutcome, LateTarget, Queue } from '../queue/queue.ts'
 import { QueueCounts } from '../queue/queue-counts.ts'
+import type { AnswerListener } from '../queue/receipt.ts'
 import { ActiveGroup } from './active-group.ts'
-import { intervalMs } from './offset-argument.ts'
 import type { OffsetWriter } from './offset-writer.ts'
 import { StoredOffsets } from './stored-offsets.ts'
 import type { ReaderContext, ReadOptions } from './stream-reader.ts'
 import { StreamReader, startNameOf } from './stream-reader.ts'
+
+/** A message that waits for the old broker of a migration. */
+export interface HeldMessage {
+  onAnswer: ((isRefused: boolean) => void) | undefined
+}
 
 /** What the streams of a shard get from it. */
 export interface StreamContext extends ReaderContext {
@@ -29,6 +37,13 @@ export interface StreamContext extends ReaderContext {
   /** The setting `stream.max_tracked_names`. */
   readonly trackedNamesMax: number
   readonly offsetWriter: OffsetWriter
+  /** Keeps a message that must not be appended now, since the stream is a copy. */
+  readonly hold: (
+    stream: StreamQueue,
+    words: Int32Array,
+    e: number,
+    flags: number,
+  ) => HeldMessage | undefined
   readonly onOffsetRefused: (stream: StreamQueue, name: string) => void
   /** Makes the shard call `pump` of the stream before its turn ends. */
   readonly wake: (queue: Queue) => void
@@ -45,7 +60,7 @@ export const defaultSegmentBytes = 500_000_000
 const defaultFilterBytes = 16
 const warningPauseMs = 60_000
 
-export class StreamQueue implements Queue, StreamOwner {
+export class StreamQueue implements Queue, LateTarget, StreamOwner {
   readonly id: number
   readonly name: string
   readonly durable: boolean
@@ -62,6 +77,7 @@ export class StreamQueue implements Queue, StreamOwner {
   lastPosition: number
   /** A stream refuses messages only while it is sealed. */
   refused: boolean
+  answersLater = false
   settings: QueueSettings
   /** How far the stream is committed, and the offset of its oldest message. */
   end: StreamEnd
@@ -90,6 +106,9 @@ export class StreamQueue implements Queue, StreamOwner {
   private dirty: StreamReader[]
   private lastReference = ''
   private warnsFrom = 0
+  private held: HeldMessage | undefined = undefined
+  /** The offset behind the last copied chunk, which may not be committed yet. */
+  private copiedTo = 0
 
   constructor(id: number, name: string, settings: QueueSettings, context: StreamContext) {
     this.id = id
@@ -107,8 +126,8 @@ export class StreamQueue implements Queue, StreamOwner {
     this.lastPosition = 0
     this.refused = false
     this.settings = settings
-    this.end = { base: -1, position: 0, next: 0, lastChunk: -1 }
-    this.first = 0
+    this.end = emptyEnd(settings.initialOffset)
+    this.first = settings.initialOffset
     this.sequences = new Map()
     this.offsets = new StoredOffsets(context.trackedNamesMax)
     this.followers = new Map()
@@ -150,6 +169,10 @@ export class StreamQueue implements Queue, StreamOwner {
   }
 
   /** RabbitMQ tells no size of streams either. */
+  delayedCount(): number {
+    return 0
+  }
+
   readyBytes(): number {
     return 0
   }
@@ -170,10 +193,50 @@ export class StreamQueue implements Queue, StreamOwner {
 
   // HOT: once per publish and stream
   accept(words: Int32Array, e: number, flags: number, row: number): number {
+    this.answersLater = false
     if (this.refused && (flags & (EntryFlag.confirm | EntryFlag.moved)) !== 0) return row
+    this.held = this.context.hold(this, words, e, flags)
+    this.answersLater = this.held !== undefined
+    if (this.answersLater) this.logPosition = 0
+    else this.append(words, e, flags)
+    return row
+  }
+
+  // HOT: once per publish and stream
+  append(words: Int32Array, e: number, flags: number): void {
     this.logPosition = this.deleted ? 0 : this.log.append(words, e, flags)
     this.counts.published++
-    return row
+  }
+
+  tell(listener: AnswerListener, sequence: number): void {
+    if (this.held !== undefined)
+      this.held.onAnswer = (isRefused) => listener.answered(sequence, isRefused)
+  }
+
+  /**
+   * Takes a chunk that a migration copies, unless the stream has it already. False if it has only a part of it.
+   * Without `offset`, its messages are new ones.
+   */
+  acceptCopy(
+    offset: number | undefined,
+    words: Int32Array,
+    e: number,
+    entries: number,
+    messages: number,
+  ): boolean {
+    if (offset !== undefined) {
+      const next = Math.max(this.copiedTo, this.end.next)
+      if (offset < next) return offset + messages <= next
+      this.copiedTo = offset + messages
+    }
+    this.counts.published += messages
+    this.lastPosition = this.log.appendBatch(words, e, 0, entries, messages, copyWriter, 0)
+    return true
+  }
+
+  storeSequence(reference: string, sequence: PublishingId): void {
+    keepNewest(this.sequences.set(reference, sequence), this.context.trackedNamesMax)
+    this.log.storeSequence(reference, sequence)
   }
 
   // HOT: once per batch of a stream client
@@ -297,7 +360,7 @@ export class StreamQueue implements Queue, StreamOwner {
   }
 
   storeOffset(name: string, offset: number): void {
-    // A gateway of an earlier build passes on any name.
+    // The name under which a consumer's start is noted is longer than the consumer's own.
     if (!fitsShortstr(name)) return
     this.offsets.byName.set(name, offset)
     this.context.offsetWriter.write(this, name)
@@ -352,11 +415,12 @@ const readNext: ReadOptions = {
 }
 
 function streamSettings(settings: QueueSettings): StreamSettings {
-  const { bytesMax, maxAge, segmentBytesMax, filterBytes } = settings
+  const { bytesMax, maxAge, segmentBytesMax, filterBytes, initialOffset } = settings
   return {
     bytesMax,
     ageMaxMs: maxAge === undefined ? undefined : intervalMs(maxAge),
     segmentBytesMax: segmentBytesMax ?? defaultSegmentBytes,
     filterBytes: filterBytes ?? defaultFilterBytes,
+    initialOffset,
   }
 }

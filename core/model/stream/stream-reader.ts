@@ -11,11 +11,11 @@ import {
   isRequeue,
   LinkFlag,
   Record,
-} from '../../shared/bus/wire.ts'
-import { highWord, lowWord } from '../../shared/bytes/words.ts'
-import type { StreamEnd } from '../../shared/stream/chunk.ts'
-import type { OffsetSpec } from '../../shared/stream/log-cursor.ts'
-import { fixedStart } from '../../shared/stream/log-cursor.ts'
+} from '../../../shared/bus/wire.ts'
+import { highWord, lowWord } from '../../../shared/bytes/words.ts'
+import type { StreamEnd } from '../../../shared/stream/chunk.ts'
+import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
+import { fixedStart } from '../../../shared/stream/log-cursor.ts'
 import type { CursorOwner, StreamCursor, StreamLog } from '../log/stream-log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { Consumer, ConsumerRing } from '../queue/consumer.ts'

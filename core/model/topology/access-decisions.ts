@@ -1,20 +1,25 @@
 // What operators decide about users, vhosts and permissions.
 
-import type { CommandOf, VhostPermissions } from '../../shared/bus/commands.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import { nodeLimit } from '../../shared/limit-names.ts'
-import type { UserPasswords } from '../../shared/topology/passwords.ts'
+import type { CommandOf, VhostPermissions } from '../../../shared/bus/commands.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { nodeLimit } from '../../../shared/limit-names.ts'
+import type { UserPasswords } from '../../../shared/topology/passwords.ts'
 import {
   hashPassword,
   isBase64,
   isHashingAlgorithm,
   passwordFieldsOf,
   passwordProblem,
+  pbkdf2Algorithm,
   scryptAlgorithm,
-} from '../../shared/topology/passwords.ts'
-import { checkPermissionPatterns, checkTopicPatterns } from '../../shared/topology/permissions.ts'
-import { checkSameIds } from '../../shared/topology/same-ids.ts'
-import type { TopologyChange } from '../../shared/topology/topology-change.ts'
+  sha256Algorithm,
+} from '../../../shared/topology/passwords.ts'
+import {
+  checkPermissionPatterns,
+  checkTopicPatterns,
+} from '../../../shared/topology/permissions.ts'
+import { checkSameIds } from '../../../shared/topology/same-ids.ts'
+import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { decided, refused, unchanged } from './decision.ts'
 import { tooMany } from './limits.ts'
@@ -25,10 +30,17 @@ import { defaultsFor } from './vhost-defaults.ts'
 /** A wrong password is hashed once for each. */
 const additionalPasswordsMax = 8
 
-/** Adds a vhost with its predeclared exchanges. A vhost that exists already stays as it is. */
+/** Adds a vhost with its predeclared exchanges. A vhost that exists already only gets those that it lacks. */
 export function addVhost(context: RegistryContext, op: CommandOf<'addVhost'>): Decision {
   if (op.name === '') return refused(preconditionFailed('a vhost needs a name'))
-  if (context.topology.vhosts.has(op.name)) return unchanged()
+  const system = (context.settings.systemExchanges ?? [])
+    .filter(({ vhost }) => vhost === op.name)
+    .map(({ name }) => [name, 'topic', true] as const)
+  const existing = context.topology.vhosts.get(op.name)
+  if (existing !== undefined) {
+    const missing = system.filter(([name]) => !existing.exchanges.has(name))
+    return missing.length === 0 ? unchanged() : decided(predeclare(context, existing.id, missing))
+  }
   const { vhostCountMax, vhostDefaults } = context.settings
   if (vhostCountMax !== undefined && context.topology.vhosts.size >= vhostCountMax) {
     const limit = `vhost limit of ${vhostCountMax} is reached`
@@ -48,20 +60,26 @@ export function addVhost(context: RegistryContext, op: CommandOf<'addVhost'>): D
       isProtected: op.isProtected === true,
     },
   ]
-  for (const [name, type, internal] of predeclaredExchanges) {
-    changes.push({
-      change: 'exchangeDeclared',
-      vhost: id,
-      id: context.nextId(),
-      name,
-      type,
-      durable: true,
-      autoDelete: false,
-      internal,
-      arguments: [],
-    })
-  }
+  changes.push(...predeclare(context, id, [...predeclaredExchanges, ...system]))
   return decided([...changes, ...defaultsFor(vhostDefaults, id, op.name)])
+}
+
+function predeclare(
+  context: RegistryContext,
+  vhost: number,
+  exchanges: typeof predeclaredExchanges,
+): TopologyChange[] {
+  return exchanges.map(([name, type, internal]) => ({
+    change: 'exchangeDeclared',
+    vhost,
+    id: context.nextId(),
+    name,
+    type,
+    durable: true,
+    autoDelete: false,
+    internal,
+    arguments: [],
+  }))
 }
 
 export function changeVhost(context: RegistryContext, op: CommandOf<'changeVhost'>): Decision {
@@ -111,7 +129,7 @@ export function addUser(context: RegistryContext, op: CommandOf<'addUser'>): Dec
 function setLogin(context: RegistryContext, op: CommandOf<'addUser'>): Decision {
   if (op.name === '') return refused(preconditionFailed('a user needs a name'))
   if (op.password === '') return refused(preconditionFailed('a password may not be blank'))
-  const algorithm = op.hashingAlgorithm ?? context.settings.hashingAlgorithm
+  const algorithm = algorithmFor(context, op)
   if (!isHashingAlgorithm(algorithm)) {
     return refused(preconditionFailed(`unknown hashing algorithm '${algorithm}'`))
   }
@@ -134,6 +152,16 @@ function setLogin(context: RegistryContext, op: CommandOf<'addUser'>): Decision 
     expiresAt: keepsExpiry ? old.expiresAt : (op.expiresAt ?? undefined),
     additionalPasswords: op.additionalPasswords ?? old?.additionalPasswords,
   })
+}
+
+/**
+ * PBKDF2 would hold up the shard for each plain password of an import, which its file gives away anyway. Those of the
+ * configuration are hashed before clients come.
+ */
+function algorithmFor({ settings }: RegistryContext, op: CommandOf<'addUser'>): string {
+  const algorithm = op.hashingAlgorithm ?? settings.hashingAlgorithm
+  const isImported = op.password !== undefined && op.isValidated !== true
+  return isImported && algorithm === pbkdf2Algorithm ? sha256Algorithm : algorithm
 }
 
 /** No password would ever match such a hash. */

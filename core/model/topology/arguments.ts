@@ -1,15 +1,17 @@
 // Checks the arguments of queues and consumers. Two tables say which queue types know an argument and which
 // values it can have. Arguments that no queue type knows are accepted and kept, as in RabbitMQ.
 
-import { fitsShortstr } from '../../shared/bytes/utf8.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import { explanationOf, plainTextOf, resourceText } from '../../shared/errors.ts'
-import { expiryMsMax } from '../../shared/message/expiration.ts'
-import { sameFieldValue } from '../../shared/message/field-equality.ts'
-import type { FieldTable, FieldType, FieldValue } from '../../shared/message/value.ts'
-import { fieldOf, fieldTypeName, integerOf, textOf } from '../../shared/message/value.ts'
-import { anyOf, wrongArgument } from '../../shared/message/wrong-value.ts'
-import type { QueueTypeName } from '../../shared/queue-settings.ts'
+import { fitsShortstr } from '../../../shared/bytes/utf8.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { explanationOf, plainTextOf, resourceText } from '../../../shared/errors.ts'
+import { expiryMsMax } from '../../../shared/message/expiration.ts'
+import { sameFieldValue } from '../../../shared/message/field-equality.ts'
+import type { FieldTable, FieldType, FieldValue } from '../../../shared/message/value.ts'
+import { fieldOf, fieldTypeName, integerOf, textOf } from '../../../shared/message/value.ts'
+import { anyOf, wrongArgument } from '../../../shared/message/wrong-value.ts'
+import type { QueueTypeName } from '../../../shared/queue-settings.ts'
+import { initialOffsetMax } from '../../../shared/queue-settings.ts'
+import { intervalMs } from '../../../shared/stream/interval.ts'
 import { preconditionFailed } from './refusals.ts'
 
 const queueTypes: readonly QueueTypeName[] = ['classic', 'quorum', 'stream']
@@ -69,7 +71,7 @@ export function checkQueueEquivalence(
   const resource = resourceText('queue', name, vhost)
   for (const rule of queueArguments) {
     if (!rule.types.includes(type) && rule.name !== 'x-queue-type') continue
-    const refusal = checkSameArgument(resource, rule.name, current, received)
+    const refusal = checkSameArgument(resource, rule.name, current, received, rule.isSame)
     if (refusal !== undefined) return refusal
   }
   return undefined
@@ -81,12 +83,13 @@ export function checkSameArgument(
   key: string,
   current: FieldTable,
   received: FieldTable,
+  isSame: Equivalence = sameFieldValue,
 ): Refusal | undefined {
   const have = fieldOf(current, key)
   const got = fieldOf(received, key)
   if (have === undefined && got === undefined) return undefined
   if (have !== undefined && got !== undefined) {
-    if (sameFieldValue(have, got)) return undefined
+    if (isSame(have, got)) return undefined
     return inequivalent(resource, key, `'${printed(got)}'`, `'${printed(have)}'`)
   }
   const untyped = (value?: FieldValue): string => (value ? `'${printed(value)}'` : 'none')
@@ -109,6 +112,7 @@ export function inequivalent(
 }
 
 type Check = (value: FieldValue, args: FieldTable) => string | undefined
+type Equivalence = (one: FieldValue, other: FieldValue) => boolean
 
 /** The values that an argument can have. */
 interface Values {
@@ -121,6 +125,8 @@ interface Values {
 interface ArgumentRule extends Values {
   readonly name: string
   readonly types: readonly QueueTypeName[]
+  /** For a value that can be spelt in several ways. */
+  readonly isSame?: Equivalence
 }
 
 const classic: readonly QueueTypeName[] = ['classic']
@@ -213,6 +219,7 @@ const queueArguments: readonly ArgumentRule[] = [
     types: stream,
     check: checkMaxAge,
     wanted: 'a number with one of the units Y, M, D, h, m and s, such as 7D',
+    isSame: (one, other) => ageMsOf(one) === ageMsOf(other),
   },
   {
     name: 'x-stream-max-segment-size-bytes',
@@ -224,6 +231,11 @@ const queueArguments: readonly ArgumentRule[] = [
     types: stream,
     check: checkFilterSize,
     wanted: `a whole number from ${FILTER_BYTES_MIN} to ${FILTER_BYTES_MAX}`,
+  },
+  {
+    name: 'x-stream-initial-offset',
+    types: stream,
+    ...atMost(initialOffsetMax, 'value_too_large'),
   },
   { name: 'x-initial-cluster-size', types: stream, ...positive },
   // RabbitMQ has these arguments only with plugins, or not at all.
@@ -400,7 +412,11 @@ function checkQueueVersion(value: FieldValue): string | undefined {
 
 function checkMaxAge(value: FieldValue): string | undefined {
   if (value.type !== 'S') return unacceptableType(value.type)
-  return /^0*[1-9]\d*[YMDhms]$/.test(String(value.value)) ? undefined : 'invalid_max_age'
+  return ageMsOf(value) === undefined ? 'invalid_max_age' : undefined
+}
+
+function ageMsOf(value: FieldValue): number | undefined {
+  return intervalMs(textOf(value) ?? '')
 }
 
 function unacceptableType(type: FieldType): string {

@@ -1,19 +1,19 @@
 // Decides queue.bind, queue.unbind, exchange.bind and exchange.unbind.
 
-import type { Refusal } from '../../shared/errors.ts'
-import { channelRefusal } from '../../shared/errors.ts'
-import type { FieldTable } from '../../shared/message/value.ts'
-import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
-import type { Principal, UserDirectory } from '../../shared/topology/permissions.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { channelRefusal } from '../../../shared/errors.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import { stripLineBreaks } from '../../../shared/topology/line-breaks.ts'
+import type { Principal, UserDirectory } from '../../../shared/topology/permissions.ts'
 import {
   checkAccess,
   checkTopicAccess,
   hasTopicPermissions,
-} from '../../shared/topology/permissions.ts'
-import type { ExchangeRecord, RouteTarget, VhostRecord } from '../../shared/topology/records.ts'
-import { checkSameIds } from '../../shared/topology/same-ids.ts'
-import { bindingIdentity, isPacketIdBinding } from '../../shared/topology/topology.ts'
-import type { BindingChange } from '../../shared/topology/topology-change.ts'
+} from '../../../shared/topology/permissions.ts'
+import type { ExchangeRecord, RouteTarget, VhostRecord } from '../../../shared/topology/records.ts'
+import { checkSameIds } from '../../../shared/topology/same-ids.ts'
+import { bindingIdentity, isPacketIdBinding } from '../../../shared/topology/topology.ts'
+import type { BindingChange } from '../../../shared/topology/topology-change.ts'
 import { exchangeTypeOf } from '../routing/exchange-types.ts'
 import { exchangesLeftUnused } from './cascade.ts'
 import type { Decision, RegistryContext } from './decision.ts'
@@ -191,7 +191,7 @@ export function checkForwarding(
     .find((refusal) => refusal !== undefined)
 }
 
-/** A backend cannot be asked about all keys. So as in RabbitMQ, a key of one word and a key of two stand for them. */
+/** A backend cannot be asked about all keys. So a key of one word and a key of two stand for them. */
 export function forwardedKeys(key: string | undefined): readonly string[] {
   return key === undefined ? ['#', '#.#'] : [key]
 }

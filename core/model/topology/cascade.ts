@@ -1,7 +1,7 @@
 // Finds the auto-delete exchanges that are deleted because they lose their last binding.
 
-import type { BindingRecord, ExchangeRecord } from '../../shared/topology/records.ts'
-import type { TopologyChange } from '../../shared/topology/topology-change.ts'
+import type { BindingRecord, ExchangeRecord } from '../../../shared/topology/records.ts'
+import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 
 /**
  * Returns the deletions that follow when `bindings` are removed, in order. With an exchange, the bindings to

@@ -1,9 +1,9 @@
 // Checks the conditions of operators' commands: see shared/bus/command-conditions.ts.
 
-import type { Refusal } from '../../shared/errors.ts'
-import { lockoutBy } from '../../shared/topology/lockout.ts'
-import type { Topology } from '../../shared/topology/topology.ts'
-import type { TopologyChange } from '../../shared/topology/topology-change.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { lockoutBy } from '../../../shared/topology/lockout.ts'
+import type { Topology } from '../../../shared/topology/topology.ts'
+import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 import type { RegistryContext } from './decision.ts'
 import { conditionFailed } from './refusals.ts'
 import type { RegistryOp } from './registry-op.ts'

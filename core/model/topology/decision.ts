@@ -1,13 +1,14 @@
 // The decisions of the registry, and what it needs to make them.
 
-import type { Done } from '../../shared/bus/answered.ts'
-import type { MarkCondition } from '../../shared/bus/mark-condition.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import type { QueueTypeName } from '../../shared/queue-settings.ts'
-import type { PasswordRules } from '../../shared/topology/passwords.ts'
-import type { QueueRecord } from '../../shared/topology/records.ts'
-import type { Topology } from '../../shared/topology/topology.ts'
-import type { TopologyChange } from '../../shared/topology/topology-change.ts'
+import type { Done } from '../../../shared/bus/answered.ts'
+import type { MarkCondition } from '../../../shared/bus/mark-condition.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import type { QueueTypeName } from '../../../shared/queue-settings.ts'
+import type { PasswordRules } from '../../../shared/topology/passwords.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import type { SystemExchange } from '../../../shared/topology/system-exchanges.ts'
+import type { Topology } from '../../../shared/topology/topology.ts'
+import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 import type { VhostDefaults } from './vhost-defaults.ts'
 
 /** A decision on one request. `Reply` is the answer if the request is not refused. */
@@ -30,6 +31,8 @@ export type Decision<Reply = Done> =
 /** How many messages and consumers a queue has now. */
 export interface QueueStats {
   readonly messages: number
+  /** So many of them are delayed, and not ready. */
+  readonly delayed?: number
   readonly consumers: number
   /** Why the queue is no longer as the mark of a deletion says. */
   readonly change?: Refusal | undefined
@@ -41,7 +44,7 @@ export interface DeleteConditions {
   readonly ifMarked?: MarkCondition | undefined
 }
 
-/** Keeps the conditions of one deletion true (see core/state/queue-seals.ts). */
+/** Keeps the conditions of one deletion true (see core/shard/state/queue-seals.ts). */
 export interface QueueSeal extends DeleteConditions {
   readonly id: number
   readonly queue: number
@@ -61,11 +64,15 @@ export interface RegistrySettings {
   readonly hasOwnDefaultPass?: boolean
   /** Whether a direct reply-to queue, `amq.rabbitmq.reply-to.<suffix>`, has a consumer. */
   readonly replyQueueExists: (name: string) => boolean
-  /** The algorithm for new passwords: `rabbit_password_hashing_sha256` or `_sha512`. */
+  /** The algorithm for passwords and hashes that name none. It is one of RabbitMQ's. */
   readonly hashingAlgorithm: string
   readonly passwordRules?: PasswordRules
   /** The setting `default_queue_type`, for vhosts without a default of their own. */
   readonly defaultQueueType?: QueueTypeName | undefined
+  /** Whether a quorum queue may be declared again as a classic one. */
+  readonly relaxesQuorumChecks?: boolean
+  /** The types of queues and exchanges that are turned off, each with the setting that does so. */
+  readonly disabledTypes?: ReadonlyMap<string, string>
   /** The setting `queue_leader_locator`. */
   readonly queueLeaderLocator?: 'auto' | 'client-local' | 'balanced' | 'min-masters' | 'random'
   /** The setting `max_connections`; undefined: there is no limit. */
@@ -80,6 +87,7 @@ export interface RegistrySettings {
   readonly policyStepsPerName?: number | undefined
   /** The setting `links.max_per_vhost`; undefined: there is no limit. */
   readonly parameterCountMax?: number | undefined
+  readonly systemExchanges?: readonly SystemExchange[]
   readonly vhostDefaults?: VhostDefaults
 }
 

@@ -1,21 +1,21 @@
 // Decides exchange.declare and exchange.delete.
 
-import { fitsShortstr } from '../../shared/bytes/utf8.ts'
-import { channelRefusal, resourceText } from '../../shared/errors.ts'
-import { nodeLimit } from '../../shared/limit-names.ts'
-import { fieldOf, fieldTypeName, textOf } from '../../shared/message/value.ts'
-import { wrongArgument } from '../../shared/message/wrong-value.ts'
-import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
-import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
-import type { ExchangeRecord, VhostRecord } from '../../shared/topology/records.ts'
-import { checkSameIds } from '../../shared/topology/same-ids.ts'
+import { fitsShortstr } from '../../../shared/bytes/utf8.ts'
+import { channelRefusal, resourceText } from '../../../shared/errors.ts'
+import { nodeLimit } from '../../../shared/limit-names.ts'
+import { fieldOf, fieldTypeName, textOf } from '../../../shared/message/value.ts'
+import { wrongArgument } from '../../../shared/message/wrong-value.ts'
+import { stripLineBreaks } from '../../../shared/topology/line-breaks.ts'
+import { checkAccess, checkAnyAccess } from '../../../shared/topology/permissions.ts'
+import type { ExchangeRecord, VhostRecord } from '../../../shared/topology/records.ts'
+import { checkSameIds } from '../../../shared/topology/same-ids.ts'
 import { exchangeTypeOf } from '../routing/exchange-types.ts'
 import { checkSameArgument, inequivalent } from './arguments.ts'
 import { checkForwarding } from './binding-decisions.ts'
 import { exchangesLeftUnused } from './cascade.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { decided, declarerFor, refused, unchanged } from './decision.ts'
-import { tooMany } from './limits.ts'
+import { checkTypeEnabled, tooMany } from './limits.ts'
 import { reservedName } from './names.ts'
 import { checkNameBudget } from './policy-budget.ts'
 import {
@@ -119,6 +119,8 @@ function createExchange(
   if (alternate !== undefined) return alternate
   const wrong = exchangeTypeOf(op.type)?.checkArguments(op.arguments)
   if (wrong !== undefined) return refused(preconditionFailed(wrong))
+  const disabled = checkTypeEnabled(context.settings, 'exchange', op.type)
+  if (disabled !== undefined) return refused(disabled)
   const max = context.settings.exchangeCountMax
   if (max !== undefined && countExchanges(context) >= max) {
     const resource = resourceText('exchange', name, vhost.name)

@@ -1,17 +1,32 @@
 // Checks how many connections, channels and queues vhosts and users may have. A limit of 0 forbids them all,
 // and a negative value means that there is no limit.
 
-import type { Limits } from '../../shared/bus/commands.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import { connectionRefusal } from '../../shared/errors.ts'
-import type { Limit } from '../../shared/limit-names.ts'
-import type { VhostRecord } from '../../shared/topology/records.ts'
-import { limitReached } from './refusals.ts'
+import type { Limits } from '../../../shared/bus/commands.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { connectionRefusal } from '../../../shared/errors.ts'
+import type { Limit } from '../../../shared/limit-names.ts'
+import type { VhostRecord } from '../../../shared/topology/records.ts'
+import type { RegistrySettings } from './decision.ts'
+import { limitReached, preconditionFailed } from './refusals.ts'
+import type { UnderLimit } from './registry-op.ts'
 
 /** Returns the limit with this name; undefined: it was not set. */
 export function limitOf(limits: Limits, name: string): number | undefined {
   const value = limits[name]
   return value === undefined || value < 0 ? undefined : value
+}
+
+/** Refuses a connection or a channel (530) if the client's node can't have more. */
+export function checkNodeLimit({ limit, openUnderLimit = 0 }: UnderLimit): Refusal | undefined {
+  if (limit === undefined || openUnderLimit < limit.max) return undefined
+  const { max, name, owner } = limit
+  const node = owner === '' ? 'this node' : `node '${owner}'`
+  return notAllowed(
+    limit,
+    name === 'channel_max_per_node'
+      ? `number of channels opened on ${node} has reached the maximum allowed limit of ${max}`
+      : `connection refused: node connection limit (${max}) is reached`,
+  )
 }
 
 /** Refuses a connection (530) if the vhost, which has `open` connections, can't have more. */
@@ -70,6 +85,17 @@ export function tooMany(limit: Limit, explanation: string): Refusal {
 }
 
 /** Refuses (530) one more connection or channel than a limit allows. */
-export function notAllowed(limit: Limit, explanation: string): Refusal {
+function notAllowed(limit: Limit, explanation: string): Refusal {
   return { ...connectionRefusal('limit', 'NOT_ALLOWED', explanation), limit }
+}
+
+/** Refuses a new queue or exchange of a type that is turned off. Those that exist go on working. */
+export function checkTypeEnabled(
+  { disabledTypes }: RegistrySettings,
+  kind: 'exchange' | 'queue',
+  type: string,
+): Refusal | undefined {
+  const setting = disabledTypes?.get(type)
+  if (setting === undefined) return undefined
+  return preconditionFailed(`${type} ${kind} is disabled by configuration (${setting})`)
 }

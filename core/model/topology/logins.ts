@@ -1,26 +1,26 @@
 // Decides whether users may log in, open connections to a vhost, and open channels.
 
-import type { Replies } from '../../shared/bus/replies.ts'
-import type { Reason, Refusal } from '../../shared/errors.ts'
-import { connectionRefusal } from '../../shared/errors.ts'
-import { nodeLimit } from '../../shared/limit-names.ts'
+import type { Replies } from '../../../shared/bus/replies.ts'
+import type { Reason, Refusal } from '../../../shared/errors.ts'
+import { connectionRefusal } from '../../../shared/errors.ts'
+import { nodeLimit } from '../../../shared/limit-names.ts'
 import {
   hasExpired,
   isSlowHash,
   passwordsOf,
   verifyPassword,
-} from '../../shared/topology/passwords.ts'
-import { checkVhostAccess, vhostAccessRefused } from '../../shared/topology/permissions.ts'
-import type { UserRecord } from '../../shared/topology/records.ts'
-import { isSameUser } from '../../shared/topology/records.ts'
-import { rightsOf } from '../../shared/topology/rights.ts'
+} from '../../../shared/topology/passwords.ts'
+import { checkVhostAccess, vhostAccessRefused } from '../../../shared/topology/permissions.ts'
+import type { UserRecord } from '../../../shared/topology/records.ts'
+import { isSameUser } from '../../../shared/topology/records.ts'
+import { rightsOf } from '../../../shared/topology/rights.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { answered, refused, unchanged } from './decision.ts'
 import {
+  checkNodeLimit,
   checkUserChannels,
   checkUserConnections,
   checkVhostConnections,
-  notAllowed,
 } from './limits.ts'
 import { vhostNotFound } from './refusals.ts'
 import type { Authenticate, OpenChannel, OpenConnection } from './registry-op.ts'
@@ -53,10 +53,9 @@ export function openConnection(
 ): Decision<Replies['openConnection']> {
   const { connectionCountMax } = context.settings
   const isLimited = op.ignoresLimits !== true
-  if (isLimited && connectionCountMax !== undefined && (op.open ?? 0) >= connectionCountMax) {
-    const text = `connection refused: node connection limit (${connectionCountMax}) is reached`
-    return refused(notAllowed(nodeLimit('max_connections', connectionCountMax), text))
-  }
+  const limit = nodeLimit('max_connections', connectionCountMax ?? Number.POSITIVE_INFINITY)
+  const full = checkNodeLimit({ limit, openUnderLimit: op.open ?? 0 }) ?? checkNodeLimit(op)
+  if (isLimited && full !== undefined) return refused(full)
   const vhost = context.topology.vhosts.get(op.vhost)
   if (vhost === undefined) {
     return refused(vhostNotFound(op.vhost))
@@ -76,7 +75,7 @@ export function openConnection(
 /** Decides whether a user with `op.open` open channels may open one more. */
 export function openUserChannel(context: RegistryContext, op: OpenChannel): Decision {
   const limits = context.topology.users.get(op.user)?.limits ?? {}
-  const denied = checkUserChannels(limits, op.user, op.open)
+  const denied = checkUserChannels(limits, op.user, op.open) ?? checkNodeLimit(op)
   return denied === undefined ? unchanged() : refused(denied)
 }
 
@@ -93,8 +92,9 @@ function verdictOn(
   if (user === undefined) return 'login'
   if (mechanism === 'EXTERNAL') return 'accepted'
   const passwords = passwordsOf(user)
-  const matching = passwords.filter((each) =>
-    verifyPassword(password, each.passwordHash, each.hashingAlgorithm),
+  const matching = passwords.filter(
+    (each) =>
+      !isSlowHash(each) && verifyPassword(password, each.passwordHash, each.hashingAlgorithm),
   )
   if (matching.some((each) => !hasExpired(each, wall))) return 'accepted'
   if (matching.length > 0) return 'expired'

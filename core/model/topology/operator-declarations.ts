@@ -1,12 +1,12 @@
 // Exchanges, queues and bindings that an operator declares or deletes: no connection asks for them, so no
 // permissions are needed.
 
-import type { Declaration } from '../../shared/definitions/declared-topology.ts'
-import { nodeUser } from '../../shared/topology/permissions.ts'
-import type { Topology } from '../../shared/topology/topology.ts'
-import { bindingIdentity } from '../../shared/topology/topology.ts'
+import type { Declaration } from '../../../shared/definitions/declared-topology.ts'
+import { nodeUser } from '../../../shared/topology/permissions.ts'
+import type { Topology } from '../../../shared/topology/topology.ts'
+import { bindingIdentity } from '../../../shared/topology/topology.ts'
 import type { QueueStats } from './decision.ts'
-import type { Actor, DeclareOp } from './registry-op.ts'
+import type { Actor, DeclarationCommandName, DeclareOp } from './registry-op.ts'
 
 /** What the registry is to decide. */
 export interface OperatorRequest {
@@ -16,6 +16,15 @@ export interface OperatorRequest {
 
 /** Operators delete queues whatever is in them. */
 export const noStats: QueueStats = { messages: 0, consumers: 0 }
+
+export type RequestFor = (topology: Topology, item: Declaration) => OperatorRequest | undefined
+
+/** What each command makes of one of its items; undefined: nothing. */
+export const requestsFor: Readonly<Record<DeclarationCommandName, RequestFor>> = {
+  declareMissing: declareIfMissing,
+  alterDeclared: alterAsDeclared,
+  deleteDeclared: deleteIfThere,
+}
 
 /** What declares it; undefined where it is there, even if it is declared otherwise. */
 export function declareIfMissing(
@@ -51,6 +60,12 @@ export function declareIfMissing(
     })
   }
   return bindingRequest(declaration, 'queueBind', 'exchangeBind')
+}
+
+function alterAsDeclared(_: Topology, declaration: Declaration): OperatorRequest | undefined {
+  if (!('queue' in declaration)) return undefined
+  const { vhost, name, arguments: table } = declaration.queue
+  return request(vhost, { op: 'queueAlter', queue: name, arguments: table, replaces: true })
 }
 
 /** What deletes it, with its messages; undefined where it is not there, or another one has its name by now. */

@@ -2,11 +2,11 @@
 // one policy can take as much. Nothing else runs on it meanwhile. So the policies of a vhost have a budget of steps
 // (see shared/topology/regex-program.ts), which grows with its queues and exchanges.
 
-import type { Refusal } from '../../shared/errors.ts'
-import { resourceText } from '../../shared/errors.ts'
-import type { PolicySet } from '../../shared/topology/policies.ts'
-import { namesIn } from '../../shared/topology/policy-assignment.ts'
-import type { VhostRecord } from '../../shared/topology/records.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { resourceText } from '../../../shared/errors.ts'
+import type { PolicySet } from '../../../shared/topology/policies.ts'
+import { namesIn } from '../../../shared/topology/policy-assignment.ts'
+import type { VhostRecord } from '../../../shared/topology/records.ts'
 import type { RegistrySettings } from './decision.ts'
 import { limitReached } from './refusals.ts'
 

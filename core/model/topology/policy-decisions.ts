@@ -1,16 +1,16 @@
 // Decides operators' commands on policies, runtime parameters and limits.
 
-import type { CommandOf, CommandReplies, Limits } from '../../shared/bus/commands.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import { checkLinkParameter } from '../../shared/links/parameters.ts'
-import { anyOf, wrongValue } from '../../shared/message/wrong-value.ts'
-import { userLimitNames, vhostLimitNames } from '../../shared/topology/limit-names.ts'
-import type { Policy } from '../../shared/topology/policies.ts'
-import { effectiveDefinition } from '../../shared/topology/policy-assignment.ts'
-import type { PolicyDefinition } from '../../shared/topology/policy-keys.ts'
-import { checkPolicyValues, unknownKeys } from '../../shared/topology/policy-keys.ts'
-import { scopeProblems } from '../../shared/topology/policy-scope.ts'
-import type { VhostRecord } from '../../shared/topology/records.ts'
+import type { CommandOf, CommandReplies, Limits } from '../../../shared/bus/commands.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { checkLinkParameter } from '../../../shared/links/parameters.ts'
+import { anyOf, wrongValue } from '../../../shared/message/wrong-value.ts'
+import { userLimitNames, vhostLimitNames } from '../../../shared/topology/limit-names.ts'
+import type { Policy } from '../../../shared/topology/policies.ts'
+import { effectiveDefinition } from '../../../shared/topology/policy-assignment.ts'
+import type { PolicyDefinition } from '../../../shared/topology/policy-keys.ts'
+import { checkPolicyValues, unknownKeys } from '../../../shared/topology/policy-keys.ts'
+import { scopeProblems } from '../../../shared/topology/policy-scope.ts'
+import type { VhostRecord } from '../../../shared/topology/records.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { answered, decided, refused, unchanged } from './decision.ts'
 import { limitOf } from './limits.ts'
@@ -189,7 +189,7 @@ export function setVhostLimits(
   if (vhost === undefined) return refused(noSuch('vhost', op.vhost))
   const problem = checkLimits(op.limits, vhostLimitNames)
   if (problem !== undefined) return refused(validationFailed([problem]))
-  const limits = mergedLimits(op.replace ? {} : vhost.limits, op.limits)
+  const limits = limitsAfter(op, vhost.limits)
   const queuesBy = (given: Limits): number =>
     limitOf(given, 'max-queues') ?? Number.POSITIVE_INFINITY
   if (op.ifMoreQueues === true && queuesBy(limits) <= queuesBy(vhost.limits)) return unchanged()
@@ -201,7 +201,7 @@ export function setUserLimits(context: RegistryContext, op: CommandOf<'setUserLi
   if (user === undefined) return refused(noSuch('user', op.user))
   const problem = checkLimits(op.limits, userLimitNames)
   if (problem !== undefined) return refused(badRequest(problem))
-  const limits = mergedLimits(op.replace ? {} : user.limits, op.limits)
+  const limits = limitsAfter(op, user.limits)
   return decided([{ change: 'userLimitsSet', user: user.name, limits }])
 }
 
@@ -261,11 +261,12 @@ function checkLimits(
   return `there is no limit ${anyOf(unknown)}: choose ${anyOf(names)}`
 }
 
-/** Adds the new limits to those before. A negative value removes a limit, and an empty object removes all. */
-function mergedLimits(before: Limits, set: Readonly<Record<string, unknown>>): Limits {
-  if (Object.keys(set).length === 0) return {}
-  const merged = Object.entries({ ...before, ...set }).map(([name, value]) => [name, Number(value)])
-  return Object.fromEntries(merged.filter(([, value]) => Number(value) >= 0))
+/** A negative value stays, since tools such as Ansible read back what they have set. */
+function limitsAfter(op: CommandOf<'setVhostLimits' | 'setUserLimits'>, before: Limits): Limits {
+  if (op.clear !== undefined)
+    return Object.fromEntries(Object.entries(before).filter(([name]) => name !== op.clear))
+  const kept = op.replace || Object.keys(op.limits).length === 0 ? {} : before
+  return { ...kept, ...(op.limits as Limits) }
 }
 
 function policiesOf(vhost: VhostRecord, operator: boolean): VhostRecord['policies'] {

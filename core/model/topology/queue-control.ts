@@ -1,7 +1,7 @@
 // Decides operators' commands to pause and resume queues. The registry does this, since all shards have to
 // know it, and it has to survive a restart.
 
-import type { CommandOf } from '../../shared/bus/commands.ts'
+import type { CommandOf } from '../../../shared/bus/commands.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { decided, refused, unchanged } from './decision.ts'
 import { noQueue, noSuch } from './refusals.ts'

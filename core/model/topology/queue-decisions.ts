@@ -1,21 +1,22 @@
 // Decides queue.declare and queue.delete, and the deletion of exclusive, auto-delete and expired queues.
 
-import type { Replies } from '../../shared/bus/replies.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import { channelRefusal, connectionRefusal, resourceText } from '../../shared/errors.ts'
-import { nodeLimit } from '../../shared/limit-names.ts'
-import type { FieldTable } from '../../shared/message/value.ts'
-import { fieldOf, fieldTypeName, textOf } from '../../shared/message/value.ts'
-import { wrongArgument } from '../../shared/message/wrong-value.ts'
-import type { QueueTypeName } from '../../shared/queue-settings.ts'
-import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
-import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
-import type { QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
-import type { TopologyChange } from '../../shared/topology/topology-change.ts'
+import type { Replies } from '../../../shared/bus/replies.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { channelRefusal, connectionRefusal, resourceText } from '../../../shared/errors.ts'
+import { nodeLimit } from '../../../shared/limit-names.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import { fieldOf, fieldTypeName, textOf } from '../../../shared/message/value.ts'
+import { wrongArgument } from '../../../shared/message/wrong-value.ts'
+import type { QueueTypeName } from '../../../shared/queue-settings.ts'
+import { stripLineBreaks } from '../../../shared/topology/line-breaks.ts'
+import { checkAccess, checkAnyAccess, nodeUser } from '../../../shared/topology/permissions.ts'
+import type { QueueRecord, VhostRecord } from '../../../shared/topology/records.ts'
+import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 import {
   checkQueueArguments,
   checkQueueEquivalence,
   checkQueueTypeArgument,
+  checkSameArgument,
   inequivalent,
   queueTypeModule,
   queueTypeOf,
@@ -24,8 +25,16 @@ import { checkForwarding } from './binding-decisions.ts'
 import { exchangesLeftUnused } from './cascade.ts'
 import type { Decision, QueueStats, RegistryContext } from './decision.ts'
 import { answered, decided, decidedWith, declarerFor, refused, unchanged } from './decision.ts'
-import { checkVhostQueues, tooMany } from './limits.ts'
-import { DIRECT_REPLY_TO, generatedName, longQueueName, reservedName } from './names.ts'
+import { checkTypeEnabled, checkVhostQueues, tooMany } from './limits.ts'
+import {
+  DIRECT_REPLY_TO,
+  generatedName,
+  longNamePrefix,
+  longQueueName,
+  NAME_PREFIX,
+  namePrefixOf,
+  reservedName,
+} from './names.ts'
 import { checkNameBudget } from './policy-budget.ts'
 import { locateQueue } from './queue-locator.ts'
 import {
@@ -39,6 +48,16 @@ import type { Actor, QueueDeclare, QueueDelete, RegistryOpOf } from './registry-
 
 const QUEUE_TYPE = 'x-queue-type'
 const DEAD_LETTER_EXCHANGE = 'x-dead-letter-exchange'
+/** All that is compared if a quorum queue may be declared again as a classic one. */
+const comparedWhenRelaxed: readonly string[] = [
+  DEAD_LETTER_EXCHANGE,
+  'x-dead-letter-routing-key',
+  'x-expires',
+  'x-max-length',
+  'x-max-length-bytes',
+  'x-single-active-consumer',
+  'x-message-ttl',
+]
 
 export function declareQueue(
   context: RegistryContext,
@@ -64,8 +83,14 @@ export function declareQueue(
   if (denied !== undefined) return refused(denied)
   const existing = vhost.queues.get(named)
   if (existing === undefined) return createQueue(context, vhost, named, op, actor)
-  const different = compareQueue(existing, vhost, op, actor)
-  return different === undefined ? declareOk(existing, stats) : refused(different)
+  const different = compareQueue(context, existing, vhost, op, actor)
+  if (different === undefined) return declareOk(existing, stats)
+  const isAsEarlier = existing.settings.alteration?.earlier.some((table) => {
+    const type = queueTypeOf(textOf(fieldOf(table, QUEUE_TYPE)) ?? '') ?? existing.type
+    const earlier = { ...existing, type, arguments: table }
+    return compareQueue(context, earlier, vhost, op, actor) === undefined
+  })
+  return isAsEarlier === true ? declareOk(existing, stats) : refused(different)
 }
 
 /** Decides queue.delete. It is no error if the queue does not exist. */
@@ -155,7 +180,8 @@ function declareOk(
   stats: QueueStats | undefined,
 ): Decision<Replies['queueDeclare']> {
   if (stats === undefined) return { kind: 'needsQueueStats', queue }
-  return answered({ queue: queue.name, messages: stats.messages, consumers: stats.consumers })
+  const { consumers, delayed = 0, messages } = stats
+  return answered({ queue: queue.name, messages: messages - delayed, consumers })
 }
 
 /** Answers a declaration of a direct reply-to queue. It only checks whether the queue exists. */
@@ -175,22 +201,35 @@ function serverName(
   op: QueueDeclare,
 ): string | Refusal {
   const type = effectiveType(context, vhost, op)
-  if (type === 'classic')
-    return op.serverName ?? generatedName('amq.gen', context.settings.randomBytes)
-  return preconditionFailed(
-    `Cannot declare a server-named queue for type ${queueTypeModule(type)}`,
-    `a queue of the type ${type} needs a name`,
+  if (type !== 'classic') {
+    return preconditionFailed(
+      `Cannot declare a server-named queue for type ${queueTypeModule(type)}`,
+      `a queue of the type ${type} needs a name`,
+    )
+  }
+  const prefix = namePrefixOf(op.arguments)
+  // Such a name would be taken for that of a reply queue.
+  if (prefix.startsWith(DIRECT_REPLY_TO)) return reservedName('queue', prefix) as Refusal
+  return (
+    longNamePrefix(prefix) ?? op.serverName ?? generatedName(prefix, context.settings.randomBytes)
   )
 }
 
 function compareQueue(
+  context: RegistryContext,
   queue: QueueRecord,
   vhost: VhostRecord,
   op: QueueDeclare,
   actor: Actor,
 ): Refusal | undefined {
-  if (queue.owner !== (op.exclusive ? actor.owner : undefined)) return lockedQueue(queue)
   const resource = resourceText('queue', queue.name, vhost.name)
+  const isRelaxed = context.settings.relaxesQuorumChecks === true && queue.type === 'quorum'
+  if (isRelaxed && effectiveType(context, vhost, op) === 'classic') {
+    return comparedWhenRelaxed
+      .map((key) => checkSameArgument(resource, key, queue.arguments, op.arguments))
+      .find((refusal) => refusal !== undefined)
+  }
+  if (queue.owner !== (op.exclusive ? actor.owner : undefined)) return lockedQueue(queue)
   const durable = op.durable && !op.exclusive
   if (durable !== queue.durable) {
     return inequivalent(resource, 'durable', `'${durable}'`, `'${queue.durable}'`)
@@ -218,6 +257,7 @@ function createQueue(
     checkDeadLetterAccess(context, vhost, name, op.arguments, actor) ??
     checkQueueTypeArgument(name, vhost.name, op.arguments) ??
     checkQueueArguments(name, vhost.name, type, op.arguments) ??
+    checkTypeEnabled(context.settings, 'queue', type) ??
     checkFlags(context, vhost, name, type, op) ??
     checkNameBudget(context.settings, vhost, 'queue', name)
   if (refusal !== undefined) return refused(refusal)
@@ -234,6 +274,7 @@ function createQueue(
     arguments: withType(op.arguments, type),
     shard: locateQueue(context.settings, { vhost, name, type, op, actor }),
     ...declarerFor(context, durable, actor.owner),
+    ...(actor.user !== nodeUser && { creator: actor.user }),
   }
   return decidedWith([change], { queue: name, messages: 0, consumers: 0 })
 }
@@ -243,10 +284,10 @@ function createQueue(
  * But only classic queues can be exclusive, auto-delete or not durable, so a queue with these flags is
  * classic.
  */
-function effectiveType(
+export function effectiveType(
   context: RegistryContext,
   vhost: VhostRecord,
-  op: QueueDeclare,
+  op: Pick<QueueDeclare, 'arguments' | 'durable' | 'exclusive' | 'autoDelete'>,
 ): QueueTypeName {
   const asked = textOf(fieldOf(op.arguments, QUEUE_TYPE))
   if (asked !== undefined && asked !== '') return queueTypeOf(asked) ?? 'classic'
@@ -255,8 +296,10 @@ function effectiveType(
   return suits ? preset : 'classic'
 }
 
-function withType(args: FieldTable, type: string): FieldTable {
-  return [...args.filter(([key]) => key !== QUEUE_TYPE), [QUEUE_TYPE, { type: 'S', value: type }]]
+/** The arguments that a queue keeps. The prefix is in its name already. */
+export function withType(args: FieldTable, type: string): FieldTable {
+  const kept = args.filter(([key]) => key !== QUEUE_TYPE && key !== NAME_PREFIX)
+  return [...kept, [QUEUE_TYPE, { type: 'S', value: type }]]
 }
 
 function checkQueueLimit(
@@ -278,7 +321,7 @@ function checkQueueLimit(
  * Whoever sets a dead-letter exchange must be allowed to read from the queue and write to the exchange. For a topic
  * exchange, that includes the routing key that the queue sets, or else all keys.
  */
-function checkDeadLetterAccess(
+export function checkDeadLetterAccess(
   context: RegistryContext,
   vhost: VhostRecord,
   name: string,

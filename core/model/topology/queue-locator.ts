@@ -1,9 +1,9 @@
 // Chooses the shard of a new queue, which in a cluster with several leaders also decides its node.
 
-import { fieldOf, textOf } from '../../shared/message/value.ts'
-import { placeQueue } from '../../shared/placement.ts'
-import type { QueueTypeName } from '../../shared/queue-settings.ts'
-import type { VhostRecord } from '../../shared/topology/records.ts'
+import { fieldOf, textOf } from '../../../shared/message/value.ts'
+import { placeQueue } from '../../../shared/placement.ts'
+import type { QueueTypeName } from '../../../shared/queue-settings.ts'
+import type { VhostRecord } from '../../../shared/topology/records.ts'
 import type { RegistrySettings } from './decision.ts'
 import type { Actor, QueueDeclare } from './registry-op.ts'
 

@@ -1,8 +1,8 @@
 // The errors that are needed in more than one place, so that each text is written once.
 
-import type { Refusal } from '../../shared/errors.ts'
-import { channelRefusal, connectionRefusal, resourceText } from '../../shared/errors.ts'
-import type { QueueRecord } from '../../shared/topology/records.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { channelRefusal, connectionRefusal, resourceText } from '../../../shared/errors.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
 
 export function noQueue(name: string, vhost: string): Refusal {
   return channelRefusal('notFound', 'NOT_FOUND', `no ${resourceText('queue', name, vhost)}`)

@@ -1,15 +1,17 @@
 // The requests that the registry decides. They come from clients (with the same fields as in
 // shared/bus/control.ts), from the node itself, and from operators (shared/bus/commands.ts).
 
-import type { Done } from '../../shared/bus/answered.ts'
-import type { CommandName, CommandOf, CommandReplies } from '../../shared/bus/commands.ts'
-import type { Verdict } from '../../shared/bus/control.ts'
-import type { MarkCondition } from '../../shared/bus/mark-condition.ts'
-import type { Replies } from '../../shared/bus/replies.ts'
-import type { FieldTable } from '../../shared/message/value.ts'
-import type { Principal } from '../../shared/topology/permissions.ts'
-import type { Grant } from '../../shared/topology/rights.ts'
-import type { SameIds } from '../../shared/topology/same-ids.ts'
+import type { Done } from '../../../shared/bus/answered.ts'
+import type { CommandName, CommandOf, CommandReplies } from '../../../shared/bus/commands.ts'
+import type { Verdict } from '../../../shared/bus/control.ts'
+import type { MarkCondition } from '../../../shared/bus/mark-condition.ts'
+import type { QueueAlter } from '../../../shared/bus/queue-alter.ts'
+import type { Replies } from '../../../shared/bus/replies.ts'
+import type { Limit } from '../../../shared/limit-names.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import type { Principal } from '../../../shared/topology/permissions.ts'
+import type { Grant } from '../../../shared/topology/rights.ts'
+import type { SameIds } from '../../../shared/topology/same-ids.ts'
 
 /** The connection that makes a request. `owner` is the id by which it owns exclusive queues. */
 export interface Actor extends Principal {
@@ -94,7 +96,13 @@ export interface Authenticate {
   readonly wall?: number
 }
 
-export interface OpenConnection {
+/** A limit of the client's node, and how many count for it already. */
+export interface UnderLimit {
+  readonly limit?: Limit | undefined
+  readonly openUnderLimit?: number
+}
+
+export interface OpenConnection extends UnderLimit {
   readonly op: 'openConnection'
   readonly user: string
   readonly incarnation?: string | undefined
@@ -109,7 +117,13 @@ export interface OpenConnection {
 
 /** What clients declare. To decide it, the registry needs to know the connection (Actor). */
 export type DeclareOp =
-  ExchangeDeclare | ExchangeDelete | ExchangeBinding | QueueDeclare | QueueBinding | QueueDelete
+  | ExchangeDeclare
+  | ExchangeDelete
+  | ExchangeBinding
+  | QueueDeclare
+  | QueueAlter
+  | QueueBinding
+  | QueueDelete
 
 /** Requests of the node itself, which need no permission. */
 export type NodeOp =
@@ -122,6 +136,8 @@ export type NodeOp =
       readonly ifUnused?: boolean
       readonly ifEmpty?: boolean
     }
+  /** The messages of an altered queue are in the levels of their priorities, also on disk. */
+  | { readonly op: 'queueSorted'; readonly queueId: number; readonly revision: number }
 
 /** Commands that are carried out by the shard that owns the queue. */
 export type QueueCommandName =
@@ -131,6 +147,7 @@ export type QueueCommandName =
   | 'peekStream'
   | 'streamOffsets'
   | 'resetOffset'
+  | 'replayStream'
   | 'listRetries'
   | 'redriveQueue'
   | 'moveMessages'
@@ -161,7 +178,7 @@ export type TraceCommandName = 'startTrace' | 'listTraces' | 'readTrace' | 'dele
 export type RouteCommandName = 'tryRoute' | 'tryDeadLetters' | 'findFullQueues' | 'listDependants'
 
 /** Commands of many declarations, of which the registry decides each. */
-export type DeclarationCommandName = 'declareMissing' | 'deleteDeclared'
+export type DeclarationCommandName = 'declareMissing' | 'alterDeclared' | 'deleteDeclared'
 
 /** Commands that the registry decides. */
 export type RegistryCommandName = Exclude<
@@ -179,7 +196,7 @@ export type RegistryCommandName = Exclude<
 export type RegistryCommand = CommandOf<RegistryCommandName>
 
 /** A user who has `open` channels wants to open one more. */
-export interface OpenChannel {
+export interface OpenChannel extends UnderLimit {
   readonly op: 'openUserChannel'
   readonly user: string
   readonly open: number
@@ -199,4 +216,5 @@ export interface RegistryReplies
   readonly openUserChannel: Done
   readonly ownerGone: Done
   readonly queueGone: Done
+  readonly queueSorted: Done
 }

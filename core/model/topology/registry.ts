@@ -2,9 +2,9 @@
 // itself. It returns a list of changes, and the caller stores them, applies them on every shard, and answers
 // the client.
 
-import type { VhostRecord } from '../../shared/topology/records.ts'
-import type { Topology } from '../../shared/topology/topology.ts'
-import type { TopologyChange } from '../../shared/topology/topology-change.ts'
+import type { VhostRecord } from '../../../shared/topology/records.ts'
+import type { Topology } from '../../../shared/topology/topology.ts'
+import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 import {
   addUser,
   addVhost,
@@ -42,6 +42,7 @@ import {
   setUserLimits,
   setVhostLimits,
 } from './policy-decisions.ts'
+import { alterQueue, noteSorted } from './queue-alteration.ts'
 import { setPaused } from './queue-control.ts'
 import {
   declareQueue,
@@ -134,11 +135,13 @@ const decisions: { readonly [K in RegistryOpName]: Decide<K> } = {
   openUserChannel,
   ownerGone: (context, { owner }) => deleteOwnedQueues(context, owner),
   queueGone: (context, op, { stats }) => deleteEndedQueue(context, op, stats),
+  queueSorted: noteSorted,
   exchangeDeclare: inVhost(declareExchange),
   exchangeDelete: inVhost(deleteExchange),
   exchangeBind: inVhost(bind),
   exchangeUnbind: inVhost(unbind),
   queueDeclare: inVhost(declareQueue),
+  queueAlter: inVhost(alterQueue),
   queueDelete: inVhost(deleteQueue),
   queueBind: inVhost(bind),
   queueUnbind: inVhost(unbind),

@@ -1,8 +1,8 @@
 // The limits and operator policies that the configuration gives to new virtual hosts.
 
-import type { Limits } from '../../shared/bus/commands.ts'
-import type { Policy } from '../../shared/topology/policies.ts'
-import type { TopologyChange } from '../../shared/topology/topology-change.ts'
+import type { Limits } from '../../../shared/bus/commands.ts'
+import type { Policy } from '../../../shared/topology/policies.ts'
+import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 
 /** Limits for new vhosts whose names match. */
 export interface LimitDefault {

@@ -3,9 +3,9 @@
 import { existsSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
-import { warrenVersion } from '../../shared/version.ts'
-import { connectToOwner, lockDirectory } from '../store/files/directory-lock.ts'
-import { readFacts } from '../store/files/node-directory.ts'
+import { warrenVersion } from '../../../shared/version.ts'
+import { connectToOwner, lockDirectory } from '../../store/files/directory-lock.ts'
+import { readFacts } from '../../store/files/node-directory.ts'
 import { TargetFolder } from './files.ts'
 import type { AskNode } from './lease.ts'
 import { leaseClient } from './lease.ts'
@@ -14,7 +14,7 @@ import { dataFolder, manifestName } from './manifest.ts'
 import type { SnapshotFile } from './snapshot.ts'
 import { Snapshot } from './snapshot.ts'
 
-/** A node of a cluster (see core/cluster-node/backup.ts). */
+/** A node of a cluster (see core/cluster/node/backup.ts). */
 export interface ClusterSource {
   /** The folder with the files of each group of shards. */
   readonly files: readonly string[]

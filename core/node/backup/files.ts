@@ -11,9 +11,9 @@ import {
   statSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { lockNames } from '../store/files/directory-lock.ts'
-import { nodeDisk } from '../store/files/disk.ts'
-import { requireRoom } from '../store/files/free-space.ts'
+import { lockNames } from '../../store/files/directory-lock.ts'
+import { nodeDisk } from '../../store/files/disk.ts'
+import { requireRoom } from '../../store/files/free-space.ts'
 
 const pieceBytes = 1024 * 1024
 /** One large sync would hold up those of a broker on the same disk. */

@@ -11,9 +11,9 @@
 import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Log } from '../../shared/log.ts'
-import type { LogEnd } from '../store/files/write-pause.ts'
-import { BackupPhase, createPauseMemory, WritePause } from '../store/files/write-pause.ts'
+import type { Log } from '../../../shared/log.ts'
+import type { LogEnd } from '../../store/files/write-pause.ts'
+import { BackupPhase, createPauseMemory, WritePause } from '../../store/files/write-pause.ts'
 
 /** A backup that hangs cannot hold confirms back for longer. */
 const pauseMsMax = 10_000

@@ -2,9 +2,9 @@
 
 import { closeSync, openSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { lockDirectory, lockNames } from '../store/files/directory-lock.ts'
-import { nodeDisk } from '../store/files/disk.ts'
-import { readFacts } from '../store/files/node-directory.ts'
+import { lockDirectory, lockNames } from '../../store/files/directory-lock.ts'
+import { nodeDisk } from '../../store/files/disk.ts'
+import { readFacts } from '../../store/files/node-directory.ts'
 import { checksumOf, readPieces, TargetFolder } from './files.ts'
 import type { ListedFile, Manifest } from './manifest.ts'
 import { dataFolder, readManifest } from './manifest.ts'

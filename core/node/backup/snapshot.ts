@@ -4,11 +4,11 @@
 
 import { closeSync, openSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { nodeDisk } from '../store/files/disk.ts'
-import { keyValueFolder, metadataFolder, shardFolder, walFolder } from '../store/files/layout.ts'
-import { cleanStop } from '../store/files/node-directory.ts'
-import type { LogEnd } from '../store/files/write-pause.ts'
-import { walFileName } from '../store/format/wal-format.ts'
+import { nodeDisk } from '../../store/files/disk.ts'
+import { keyValueFolder, metadataFolder, shardFolder, walFolder } from '../../store/files/layout.ts'
+import { cleanStop } from '../../store/files/node-directory.ts'
+import type { LogEnd } from '../../store/files/write-pause.ts'
+import { walFileName } from '../../store/format/wal-format.ts'
 import { readPieces } from './files.ts'
 
 export interface SnapshotFile {

@@ -1,8 +1,8 @@
 // Warren takes no settings from RabbitMQ's advanced.config. It warns if that file has any. A fixed list of
 // options that protect the broker stop the start until they are set here too.
 
-import type { Config } from '../../shared/config/schema.ts'
-import { tlsGroupOf, usedTlsGroups } from '../../shared/config/services.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { tlsGroupOf, usedTlsGroups } from '../../../shared/config/services.ts'
 import type { EffectiveLine } from './resolution.ts'
 
 const never = /^(?!)/

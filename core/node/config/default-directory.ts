@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 
-/** The default of earlier versions, relative to the working directory. */
+/** The default of release 7094209, relative to the working directory. */
 const localDirectory = 'warren-data'
 
 /** Returns the folder in which the operating system expects a user's programs to keep their state. */
@@ -13,7 +13,8 @@ export function defaultDataDirectory(
   exists: (path: string) => boolean = existsSync,
 ): string {
   // Starting with an empty directory instead would look as if all messages were lost.
-  if (exists(join(localDirectory, 'node.json'))) return localDirectory
+  if (['node.json', 'metadata'].some((name) => exists(join(localDirectory, name))))
+    return localDirectory
   const { XDG_STATE_HOME: state = '', LOCALAPPDATA: appData, HOME: home } = env
   // The XDG specification says to ignore relative paths.
   if (isAbsolute(state)) return join(state, 'warren')

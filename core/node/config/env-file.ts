@@ -30,7 +30,7 @@ const decisive = [
   ...['CONFIG_FILE', 'CONFIG_FILES', 'ADVANCED_CONFIG_FILE'],
   ...['DEFAULT_USER', 'DEFAULT_VHOST', ...secrets],
 ]
-const used = [...decisive, ...dataVariables, ...erlangArguments, 'NODENAME']
+const used = [...decisive, ...dataVariables, ...erlangArguments, 'NODENAME', 'LOGS', 'LOG_BASE']
 
 export function readEnvFile(
   file: RabbitFile | undefined,
@@ -63,7 +63,7 @@ export function readEnvFile(
     const origin = `${path}:${found.line}`
     const cannot = `${origin}: the value of ${short} cannot be told: ${found.unknown}`
     if (found.unknown !== undefined && decisive.includes(short)) problems.push(cannot)
-    else if (found.unknown !== undefined && short === 'NODENAME')
+    else if (found.unknown !== undefined && /^(NODENAME|LOG)/.test(short))
       warnings.push(`${cannot}. It is ignored`)
     else {
       // Of the folders, it only matters that they are set.

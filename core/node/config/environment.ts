@@ -1,7 +1,8 @@
 // Reads settings from environment variables. Every setting has a variable WARREN_<KEY>, and some also have
 // the one that RabbitMQ reads. If both are set, the WARREN_ variable wins.
 
-import { settingTable } from '../../shared/config/schema.ts'
+import { settingTable } from '../../../shared/config/schema.ts'
+import { isServiceLink } from '../../../shared/config/service-links.ts'
 import { keyOfEnv } from './key.ts'
 import { isSecretKey } from './resolution.ts'
 import type { Assignment } from './syntax.ts'
@@ -31,13 +32,11 @@ export function readEnvironment(
   }
   for (const [name, value = ''] of Object.entries(env)) {
     if (!name.startsWith('WARREN_') || /^WARREN_CONFIG_FILES?$/.test(name) || value === '') continue
-    // Those are for the verbs of the command line (core/cli/client/target.ts).
-    if (name.startsWith('WARREN_CLI_')) continue
+    // WARREN_CLI_ is for the verbs of the command line (core/cli/client/target.ts).
+    if (name.startsWith('WARREN_CLI_') || isServiceLink(name, env)) continue
     const key = secretFileKeyOf(name) ?? keyOfEnv(name)
     if (key !== undefined) assignments.push(assignment(key, value, name))
-    else if (!isServiceLink(name)) {
-      warnings.push(`environment variable ${name} is ignored, since there is no such setting`)
-    }
+    else warnings.push(`environment variable ${name} is ignored, since there is no such setting`)
   }
   const configFile = env['WARREN_CONFIG_FILE'] || env['RABBITMQ_CONFIG_FILE'] || undefined
   const furtherFiles = env['WARREN_CONFIG_FILES'] || env['RABBITMQ_CONFIG_FILES'] || undefined
@@ -52,9 +51,4 @@ function secretFileKeyOf(name: string): string | undefined {
 
 function assignment(key: string, value: string, name: string): Assignment {
   return { key, value, layer: 'environment', origin: `environment ${name}` }
-}
-
-/** Whether Kubernetes has set the variable: it does that for every service, also for one named warren. */
-function isServiceLink(name: string): boolean {
-  return /^WARREN_(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT(_.*)?)$/.test(name)
 }

@@ -29,7 +29,7 @@ export function findFurtherFiles(
   return search(folder, '*.conf')
 }
 
-function findNamed(named: string): FurtherFiles {
+export function findNamed(named: string): FurtherFiles {
   if (isFolder(named)) return search(named, '*')
   const folder = dirname(named)
   if (/[*?]/.test(folder) || /[[{]/.test(named))

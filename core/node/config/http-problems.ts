@@ -1,6 +1,13 @@
 // Settings with which the HTTP API would fail. It is loaded after the start, and in a cluster only by the leader.
 
-import type { Config } from '../../shared/config/schema.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+
+const headerKeys = [
+  'management.hsts.policy',
+  'management.headers.referrer_policy',
+  'web_mqtt.hsts.policy',
+  'web_stomp.hsts.policy',
+] as const
 
 export function findHttpProblems(
   config: Config,
@@ -11,6 +18,7 @@ export function findHttpProblems(
   }
   if (/^[^/]/.test(config['prometheus.path']))
     complain('prometheus.path', 'prometheus.path must begin with /')
-  if (/[^\t -~]/.test(config['management.hsts.policy']))
-    complain('management.hsts.policy', 'management.hsts.policy must be printable ASCII')
+  for (const key of headerKeys) {
+    if (/[^\t -~]/.test(config[key])) complain(key, `${key} must be printable ASCII`)
+  }
 }

@@ -1,13 +1,13 @@
 // Finds the setting that a key, or the name of an environment variable, stands for.
 
-import { settingTable } from '../../shared/config/schema.ts'
-import { splitSectionMember } from '../../shared/config/sections.ts'
+import { settingTable } from '../../../shared/config/schema.ts'
+import { splitSectionMember } from '../../../shared/config/sections.ts'
 import type {
   MapSetting,
   MemberSetting,
   ScalarSetting,
   Setting,
-} from '../../shared/config/setting.ts'
+} from '../../../shared/config/setting.ts'
 
 /**
  * The setting that a key stands for. Some settings have members, like `listeners.tcp.default`: there

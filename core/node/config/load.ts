@@ -1,26 +1,32 @@
 // Loads the configuration from its sources. The file wins over the defaults, the environment over the file,
 // and the command line over all. The user is shown all mistakes at once, not only the first.
 
-import { existsSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { availableParallelism, hostname } from 'node:os'
 import { dirname, join } from 'node:path'
-import type { Config } from '../../shared/config/schema.ts'
+import type { Config } from '../../../shared/config/schema.ts'
 import { judgeAdvancedConfig } from './advanced-config.ts'
+import { availableBytes, highWatermarkBytes } from './available-memory.ts'
+import { ConfigFiles, readFile } from './config-files.ts'
 import { defaultDataDirectory } from './default-directory.ts'
 import { readEnvironment } from './environment.ts'
-import { judgeForeignKey } from './foreign-keys.ts'
-import { respell } from './foreign-spellings.ts'
 import { findFurtherFiles } from './further-files.ts'
+import { logDefaults } from './log-defaults.ts'
 import { findLoginWarnings } from './login-problems.ts'
+import { eventPlugin } from './plugins.ts'
 import { findMetricsWarnings, withRabbitListeners } from './rabbit-listeners.ts'
 import type { SetupSources } from './rabbit-setup.ts'
 import { judgeDataVariables, readRabbitSetup } from './rabbit-setup.ts'
+import { respell } from './rabbit-spellings.ts'
 import { expandReferences } from './references.ts'
 import type { EffectiveLine } from './resolution.ts'
 import { ConfigError, isSet, Resolution } from './resolution.ts'
 import { filesWithSecrets, isSecretFileKey, readSecretFile } from './secret-files.ts'
 import type { Assignment } from './syntax.ts'
-import { parseConfigText } from './syntax.ts'
+import type { Machine } from './thread-defaults.ts'
+import { threadDefaults } from './thread-defaults.ts'
+import type { PassedOver } from './verdict.ts'
+import { summarize, verdictOn } from './verdict.ts'
 
 /** Where the configuration comes from. */
 export interface ConfigSources extends SetupSources {
@@ -33,6 +39,8 @@ export interface ConfigSources extends SetupSources {
 /** The configuration in effect. */
 export interface LoadedConfig {
   readonly config: Config
+  /** What a reload reads again. */
+  readonly sources: ConfigSources
   readonly lines: readonly EffectiveLine[]
   /** The configuration files that were read, in their order. */
   readonly files: readonly string[]
@@ -42,45 +50,52 @@ export interface LoadedConfig {
   readonly secretFiles: readonly string[]
   /** Mistakes that do not keep the broker from starting, one line for each. */
   readonly warnings: readonly string[]
+  /** The lines without an effect. One of the warnings names them all. */
+  readonly passedOver: readonly PassedOver[]
 }
 
 /** Reads and checks all sources. Throws a `ConfigError` with all problems if there are any. */
 export function loadConfig(sources: ConfigSources): LoadedConfig {
   const problems: string[] = []
   const warnings: string[] = []
+  const passedOver: PassedOver[] = []
   const setup = readRabbitSetup(sources, problems, warnings)
   const { env } = setup
   const environment = readEnvironment(env, setup.originOf)
   const file = sources.file ?? environment.configFile
   const further = findFurtherFiles(file, environment.furtherFiles)
   if (further.problem !== undefined) problems.push(further.problem)
-  const files = further.paths.map((path) => readFile(path, false))
-  if (file !== undefined) files.unshift(readFile(file, sources.file === undefined))
-  const inFiles = files.flatMap(({ path, problem, text = '' }) => {
-    const parsed = parseConfigText(text, path)
-    problems.push(...(problem === undefined ? parsed.problems : [problem]))
-    return parsed.assignments
-  })
+  const files = new ConfigFiles(problems, warnings)
+  if (file !== undefined) files.add(readFile(file, sources.file === undefined))
+  for (const path of further.paths) files.add(readFile(path, false))
   const assignments = [
-    ...expandReferences(inFiles, env, problems),
+    ...expandReferences(files.assignments, env, problems),
     ...environment.assignments,
     ...readFlags(sources, problems),
   ]
 
-  const resolution = new Resolution(machineDefaults(sources.env))
+  const resolution = new Resolution({
+    data_dir: defaultDataDirectory(sources.env, process.platform),
+    cluster_name: `warren@${hostname()}`,
+  })
   warnings.push(...environment.warnings)
   if (further.warning !== undefined) warnings.push(further.warning)
-  for (const written of withRabbitListeners(respell(assignments, warnings), setup, warnings)) {
-    const foreign = judgeForeignKey(written)
-    if (foreign !== undefined) {
-      const texts = foreign.isIgnored ? warnings : problems
-      texts.push(foreign.text)
+  for (const written of withRabbitListeners(respell(assignments, passedOver), setup, warnings)) {
+    const verdict = verdictOn(written)
+    if (verdict !== undefined) {
+      if (verdict.problem === undefined) passedOver.push(verdict)
+      else problems.push(verdict.problem)
       continue
     }
     const assignment = isSecretFileKey(written.key) ? readSecretFile(written) : written
     const problem = typeof assignment === 'string' ? assignment : resolution.assign(assignment)
     if (problem !== undefined) problems.push(problem)
   }
+  const assigned = resolution.config()
+  resolution.derive(threadDefaults(machineOf(assigned), assigned))
+  const given = resolution.lines()
+  resolution.derive(logDefaults(assigned, (key) => isSet(given, key)))
+  if (setup.plugins?.names.has(eventPlugin)) resolution.derive({ 'event_exchange.enabled': 'true' })
   if (problems.length === 0) problems.push(...resolution.contradictions())
   const [config, lines] = [resolution.config(), resolution.lines()]
   const beside = file ?? further.folder
@@ -99,45 +114,21 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   if (setup.plugins === undefined) warnings.push(...findMetricsWarnings(config, lines))
   return {
     config,
+    sources: { ...sources, env: { ...sources.env } },
     lines,
-    files: [...setup.files, ...files.map(({ path }) => path)],
+    files: [...setup.files, ...files.paths],
     folder: further.folder,
     secretFiles: [...setup.secretFiles, ...filesWithSecrets(assignments)],
-    warnings,
+    warnings: [...warnings, ...summarize(passedOver)],
+    passedOver,
   }
 }
 
-/** The defaults that depend on the machine. */
-function machineDefaults(env: ConfigSources['env']): Record<string, string> {
-  const cores = availableParallelism()
-  const workers = cores > 4 ? '1' : '0'
+function machineOf(config: Config): Machine {
   return {
-    shards: String(Math.max(1, cores - 1)),
-    ...(cores === 1 ? { 'gateways.busy_poll_us': '0' } : {}),
-    shard_thread: cores > 2 ? 'own' : 'shared',
-    'gateways.mqtt.workers': workers,
-    'gateways.stomp.workers': workers,
-    'gateways.stream.workers': workers,
-    data_dir: defaultDataDirectory(env, process.platform),
-    cluster_name: `warren@${hostname()}`,
-  }
-}
-
-interface ReadFile {
-  readonly path: string
-  readonly text?: string
-  readonly problem?: string
-}
-
-/** With `mayLackEnding`, `.conf` is added to a path that is not found, as RabbitMQ does for its variable. */
-function readFile(path: string, mayLackEnding: boolean): ReadFile {
-  try {
-    return { path, text: readFileSync(path, 'utf8') }
-  } catch (error) {
-    if (mayLackEnding && !path.endsWith('.conf')) return readFile(`${path}.conf`, false)
-    const code = (error as NodeJS.ErrnoException).code
-    const reason = code === 'ENOENT' ? 'no such file' : code === 'EISDIR' ? 'is a folder' : code
-    return { path, problem: `${path}: cannot be read: ${reason}` }
+    cores: availableParallelism(),
+    watermarkBytes: highWatermarkBytes(config, availableBytes(config)),
+    platform: process.platform,
   }
 }
 

@@ -1,25 +1,27 @@
 // Finds mistakes in the settings for logins, so that they stop the start and not the first client.
 
 import { accessSync, constants, readFileSync } from 'node:fs'
-import type { BackendName, Role } from '../../shared/config/auth-backends.ts'
+import type { BackendName, Role } from '../../../shared/config/auth-backends.ts'
 import {
   backendBehind,
   isSecureUrl,
   readBackendChain,
   usesBackend,
-} from '../../shared/config/auth-backends.ts'
-import { parseLdapQuery, parseTagQueries } from '../../shared/config/ldap-query.ts'
-import type { SignOn } from '../../shared/config/resource-servers.ts'
+} from '../../../shared/config/auth-backends.ts'
+import { parseLdapQuery, parseTagQueries } from '../../../shared/config/ldap-query.ts'
+import type { LinkTlsGroup } from '../../../shared/config/link-settings.ts'
+import { linkTlsGroups } from '../../../shared/config/link-settings.ts'
+import type { SignOn } from '../../../shared/config/resource-servers.ts'
 import {
   readProviders,
   readResourceServers,
   readSignOns,
-} from '../../shared/config/resource-servers.ts'
-import type { Config, ConfigKey } from '../../shared/config/schema.ts'
-import { parseSigningKey } from '../../shared/config/signing-key.ts'
-import { requirePem } from '../../shared/tls-check.ts'
-import { compilePasswordPattern } from '../../shared/topology/password-pattern.ts'
-import { passwordProblem } from '../../shared/topology/passwords.ts'
+} from '../../../shared/config/resource-servers.ts'
+import type { Config, ConfigKey } from '../../../shared/config/schema.ts'
+import { parseSigningKey } from '../../../shared/config/signing-key.ts'
+import { requirePem } from '../../../shared/tls-check.ts'
+import { compilePasswordPattern } from '../../../shared/topology/password-pattern.ts'
+import { passwordProblem } from '../../../shared/topology/passwords.ts'
 
 /** Runs `test` on the value of a setting. An error that it throws is a problem of that setting. */
 type Check = <K extends ConfigKey, T>(key: K, test: (value: Config[K]) => T) => T | undefined
@@ -41,6 +43,7 @@ export function findLoginProblems(config: Config, complain: Complain): void {
   const used = new Set([...authenticating, ...authorizing])
   if (used.has('http')) checkHttp(check, authorizing.includes('http'))
   if (used.has('ldap')) checkLdap(check, config, authorizing.includes('ldap'))
+  for (const group of linkTlsGroups) checkTlsFiles(check, group)
   if (used.has('oauth2')) checkOauth(config, complain)
   if (config['management.oauth_enabled']) {
     check('management.oauth_enabled', () =>
@@ -208,7 +211,7 @@ function checkProvider(check: Check, config: Config): void {
 
 function checkTlsFiles(
   check: Check,
-  prefix: 'auth_http.ssl_options' | 'auth_ldap.ssl_options' | 'auth_oauth2.https',
+  prefix: 'auth_http.ssl_options' | 'auth_ldap.ssl_options' | 'auth_oauth2.https' | LinkTlsGroup,
 ): void {
   check(
     `${prefix}.cacertfile`,

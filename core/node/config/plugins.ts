@@ -1,4 +1,5 @@
-// RabbitMQ's list of enabled plugins. Their features are built in, so it only decides which ports are opened.
+// RabbitMQ's list of enabled plugins. Their features are built in, so it only decides which ports are opened, and
+// whether there is an event exchange.
 
 import type { RabbitFile } from './rabbit-files.ts'
 
@@ -20,6 +21,9 @@ export const portPlugins: ReadonlyMap<string, string> = new Map([
   ['rabbitmq_stream', 'stream.listeners'],
 ])
 
+/** It shows all vhosts to whoever may read its exchange, so it is off unless it is asked for. */
+export const eventPlugin = 'rabbitmq_event_exchange'
+
 /** A plugin whose name matches needs the one beside it. */
 const dependencies = [
   [/^rabbitmq_(\w+_management|management_(?!agent)\w+|top|tracing)$/, 'rabbitmq_management'],
@@ -33,7 +37,10 @@ const dependencies = [
 
 /** Reads the value of RABBITMQ_ENABLED_PLUGINS. */
 export function pluginsInVariable(value: string, origin: string): PluginList {
-  return listOf(value === 'ALL' ? [...portPlugins.keys()] : value.split(/[\s,]+/), origin)
+  return listOf(
+    value === 'ALL' ? [...portPlugins.keys(), eventPlugin] : value.split(/[\s,]+/),
+    origin,
+  )
 }
 
 /** Reads an Erlang list of atoms, such as `[rabbitmq_management].` */

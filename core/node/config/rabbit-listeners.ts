@@ -1,16 +1,16 @@
 // Opens no more than RabbitMQ would with the same variables and plugins. Warren's own variables and `--set` mean
 // nothing to RabbitMQ, so what they ask for is always opened.
 
-import type { Config } from '../../shared/config/schema.ts'
-import { settingTable } from '../../shared/config/schema.ts'
-import { formatHost } from '../../shared/listening-address.ts'
-import { judgeForeignKey } from './foreign-keys.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { settingTable } from '../../../shared/config/schema.ts'
+import { formatHost } from '../../../shared/listening-address.ts'
 import { resolveKey } from './key.ts'
 import type { PluginList } from './plugins.ts'
 import { portPlugins } from './plugins.ts'
 import type { RabbitSetup } from './rabbit-setup.ts'
 import type { EffectiveLine } from './resolution.ts'
 import type { Assignment } from './syntax.ts'
+import { verdictOn } from './verdict.ts'
 
 /** Returns the assignments with those that follow from the setup, and without those that it overrules. */
 export function withRabbitListeners(
@@ -20,9 +20,31 @@ export function withRabbitListeners(
 ): Assignment[] {
   const { plugins } = setup
   const all = [...amqpListener(given, setup, warnings), ...given]
+  const closed = unusedDefaults(all, plugins, warnings)
   return plugins === undefined
-    ? [...onNodeAddress(given, setup), ...all]
-    : forPlugins(all, plugins, warnings)
+    ? [...onNodeAddress([...given, ...closed], setup), ...closed, ...all]
+    : forPlugins([...closed, ...all], plugins, warnings)
+}
+
+/** RabbitMQ opens few ports by itself, so a file may use one that is a default here. That default gives way. */
+function unusedDefaults(
+  all: readonly Assignment[],
+  plugins: PluginList | undefined,
+  warnings: string[],
+): Assignment[] {
+  const listeners = all.filter(
+    (each) => resolveKey(each.key)?.setting.type === 'listeners' && verdictOn(each) === undefined,
+  )
+  return [...portPlugins].flatMap(([plugin, prefix]): Assignment[] => {
+    const key = `${prefix}.tcp`
+    const setting = settingTable[key]
+    if (setting?.type !== 'listeners' || assignmentsOf(listeners, key).length > 0) return []
+    const port = String(setting.default[0]?.port)
+    const taker = listeners.find(({ value }) => value.split(':').at(-1) === port)
+    if (taker === undefined || plugins?.names.has(plugin) === false) return []
+    warnings.push(`${taker.origin}: ${key} is not served, since ${taker.key} has its port ${port}`)
+    return [{ key, value: 'none', layer: 'file', origin: taker.origin }]
+  })
 }
 
 /** A file that tunes the metrics was probably written for a scraper on another machine. */
@@ -131,7 +153,7 @@ function forPlugins(
 
 function assignmentsOf(all: readonly Assignment[], setting: string): Assignment[] {
   return all.filter(
-    (each) => resolveKey(each.key)?.key === setting && judgeForeignKey(each) === undefined,
+    (each) => resolveKey(each.key)?.key === setting && verdictOn(each) === undefined,
   )
 }
 

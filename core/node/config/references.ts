@@ -3,7 +3,7 @@
 
 import { readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { hidden } from '../../shared/redaction.ts'
+import { hidden } from '../../../shared/redaction.ts'
 import { isSecretKey } from './resolution.ts'
 import type { Assignment } from './syntax.ts'
 

@@ -1,25 +1,26 @@
 // Finds the value of every setting from all that was assigned, and where it came from.
 
-import type { Config } from '../../shared/config/schema.ts'
-import { settings, settingTable } from '../../shared/config/schema.ts'
-import { isSecretMember, splitSectionMember } from '../../shared/config/sections.ts'
-import { tlsGroupOf, tlsListenerKeys } from '../../shared/config/services.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { settings, settingTable } from '../../../shared/config/schema.ts'
+import { isSecretMember, splitSectionMember } from '../../../shared/config/sections.ts'
+import { tlsGroupOf, tlsListenerKeys } from '../../../shared/config/services.ts'
 import type {
   ListenerAddress,
   MapSetting,
   MemberSetting,
   RecordsSetting,
   ScalarSetting,
-} from '../../shared/config/setting.ts'
-import { webTlsGroups, webTlsOptions } from '../../shared/config/tls-settings.ts'
+} from '../../../shared/config/setting.ts'
+import { webTlsGroups, webTlsOptions } from '../../../shared/config/tls-settings.ts'
 import { findClusterProblems } from './cluster-problems.ts'
 import { findHttpProblems } from './http-problems.ts'
 import { fieldForms, isScalar, resolveKey, suggestKey } from './key.ts'
+import { findLogProblems } from './log-defaults.ts'
 import { findLoginProblems } from './login-problems.ts'
 import { checkSecuritySettings } from './security-checks.ts'
 import type { Assignment } from './syntax.ts'
 import type { Parsed } from './value.ts'
-import { parseAddress, parseBoolean, parseScalar, parseWord } from './value.ts'
+import { parseAddress, parseBoolean, parseScalar, parseSocketPath, parseWord } from './value.ts'
 
 /** All mistakes in a configuration, one line for each. */
 export class ConfigError extends Error {
@@ -57,13 +58,18 @@ interface Members {
 
 /** Collects assignments. A later one wins over an earlier one for the same setting. */
 export class Resolution {
-  private readonly derived: Readonly<Record<string, string>>
+  private derived: Readonly<Record<string, string>>
   private readonly scalars = new Map<string, Assigned>()
   private readonly members = new Map<string, Members>()
 
   /** `derived` has the defaults that depend on the machine, as text. */
   constructor(derived: Readonly<Record<string, string>>) {
     this.derived = derived
+  }
+
+  /** Adds defaults that also depend on what was assigned. */
+  derive(defaults: Readonly<Record<string, string>>): void {
+    this.derived = { ...this.derived, ...defaults }
   }
 
   /** Applies an assignment. If it is wrong, returns the text of the error. */
@@ -76,8 +82,8 @@ export class Resolution {
       return `${origin}: unknown key '${key}'${hint}`
     }
     const secret = isSecret(target.setting, target.member)
-    if (secret && value.startsWith('encrypted:'))
-      return `${origin}: bad value for ${key}: expected a plain value (encrypted ones are not supported)`
+    if ((secret || key.endsWith('.url')) && value.startsWith('encrypted:'))
+      return `${origin}: bad value for ${key}: encrypted values are not supported. Put the output of \`rabbitmqctl decrypt_conf_value\` into a file, and write ${key} = $(< PATH)`
     // The error of opening such a path would quote it, and it may be a private key.
     if (key.endsWith('file') && value.includes('\n'))
       return `${origin}: bad value for ${key}: expected the path of a file, and not its contents`
@@ -117,6 +123,7 @@ export class Resolution {
     findClusterProblems(config, complain)
     findHttpProblems(config, complain)
     findLoginProblems(config, complain)
+    findLogProblems(config, complain)
     return found
   }
 
@@ -240,13 +247,13 @@ function parseMember(
 ): Parsed<ListenerAddress | string | boolean> {
   switch (setting.type) {
     case 'listeners':
-      return parseAddress(member, text)
+      return (setting.takesPaths && parseSocketPath(member, text)) || parseAddress(member, text)
     case 'flags':
       return parseBoolean(text)
     case 'map':
       return setting.fields === undefined ? { value: text } : parseField(setting, member, text)
     case 'list':
-      if (!/^\d+$/.test(member)) return { expected: 'a number as the last part of the key' }
+      if (member.includes('.')) return { expected: 'a key that ends in one number or name' }
       return setting.values === undefined ? { value: text } : parseWord(setting.values, text)
     case 'records': {
       const [id, field] = splitRecordMember(member)
@@ -281,7 +288,9 @@ function inOrder(
   byName: ReadonlyMap<string, Assigned>,
 ): [string, Assigned][] {
   const entries = [...byName]
-  return setting.type === 'list' ? entries.sort(([a], [b]) => Number(a) - Number(b)) : entries
+  if (setting.type !== 'list') return entries
+  const padded = (name: string): string => name.replace(/\d+/, (digits) => digits.padStart(9, '0'))
+  return entries.sort(([a], [b]) => (padded(a) < padded(b) ? -1 : 1))
 }
 
 function records(setting: RecordsSetting, byName: ReadonlyMap<string, Assigned>): object[] {

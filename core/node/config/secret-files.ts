@@ -2,7 +2,7 @@
 // secret setting KEY to the contents of that file.
 
 import { readFileSync } from 'node:fs'
-import { hidden, hideUrlSecrets } from '../../shared/redaction.ts'
+import { hidden, hideUrlSecrets } from '../../../shared/redaction.ts'
 import { hideReferences, includedFile } from './references.ts'
 import { isSecretKey } from './resolution.ts'
 import type { Assignment } from './syntax.ts'

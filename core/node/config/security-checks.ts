@@ -1,16 +1,16 @@
 // Finds security settings that would have no effect, or trust everybody. They stop the start, since the operator
 // relies on them.
 
-import { parseRanges } from '../../shared/addresses.ts'
-import type { Config, ConfigKey } from '../../shared/config/schema.ts'
+import { parseRanges } from '../../../shared/addresses.ts'
+import type { Config, ConfigKey } from '../../../shared/config/schema.ts'
 import {
   isLocalListener,
   serviceListeners,
   tlsGroupOf,
   tlsListenerKeys,
   usedTlsGroups,
-} from '../../shared/config/services.ts'
-import { webTlsGroups } from '../../shared/config/tls-settings.ts'
+} from '../../../shared/config/services.ts'
+import { webTlsGroups } from '../../../shared/config/tls-settings.ts'
 
 export function checkSecuritySettings(
   config: Config,

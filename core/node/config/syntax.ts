@@ -1,7 +1,7 @@
-// Reads the syntax of rabbitmq.conf: lines with `key = value`, comments behind `#`, and values in single
+// Reads the syntax of rabbitmq.conf: lines with `key = value`, comments behind `#`, includes, and values in single
 // quotes, or of several lines in triple quotes.
 
-import { formatLines } from '../../shared/config/effective-text.ts'
+import { formatLines } from '../../../shared/config/effective-text.ts'
 
 /** The sources of settings. A later one wins over an earlier one. */
 export const layers = ['file', 'environment', 'flags'] as const
@@ -22,13 +22,25 @@ export interface Assignment {
 /** The settings in a file, and its mistakes as `file:line: text`. */
 export interface ParsedFile {
   readonly assignments: readonly Assignment[]
+  /** The lines `include PATTERN`, each `after` so many assignments. */
+  readonly includes: readonly Include[]
   readonly problems: readonly string[]
 }
+
+interface Include {
+  readonly pattern: string
+  readonly after: number
+  readonly origin: string
+}
+
+const notUtf8 = 'cannot be read: save the file as UTF-8'
 
 /** Reads the text of a configuration file. `name` is its name in error messages. */
 export function parseConfigText(text: string, name: string): ParsedFile {
   const assignments: Assignment[] = []
+  const includes: Include[] = []
   const problems: string[] = []
+  if (text.includes('\0')) return { assignments, includes, problems: [`${name}: ${notUtf8}`] }
   const lines = text
     .replace(/^\uFEFF/, '')
     .split(/\r\n|\n|\r/)
@@ -39,15 +51,20 @@ export function parseConfigText(text: string, name: string): ParsedFile {
     if (trimmed === '' || trimmed.startsWith('#')) continue
     const parts = /^([^\s=#]+)\s*=\s*(.*)$/.exec(trimmed)
     if (parts === null) {
-      problems.push(`${origin}: expected 'key = value'`)
+      const [, pattern] = /^include\s+([^\s#]+)\s*(?:#.*)?$/.exec(trimmed) ?? []
+      if (pattern === undefined) problems.push(`${origin}: expected 'key = value'`)
+      else includes.push({ pattern, after: assignments.length, origin })
       continue
     }
     const [, key = '', written = ''] = parts
-    const value = written === "'''" ? takeLines(lines) : parseWritten(written)
+    const value = written.startsWith("'''")
+      ? takeLines(written.slice(3), lines)
+      : parseWritten(written)
     if (value.problem !== undefined) problems.push(`${origin}: ${key}: ${value.problem}`)
+    else if (value.text.includes('\uFFFD')) problems.push(`${origin}: ${key}: ${notUtf8}`)
     else assignments.push({ key, value: value.text, layer: 'file', origin, file: name })
   }
-  return { assignments, problems }
+  return { assignments, includes, problems }
 }
 
 /** Writes a value in such a way that `parseConfigText` reads the same value. */
@@ -60,12 +77,12 @@ type Written =
   { readonly text: string; readonly problem?: undefined } | { readonly problem: string }
 
 /** Takes the lines up to the closing triple quotes. */
-function takeLines(lines: Iterator<[number, string]>): Written {
+function takeLines(first: string, lines: Iterator<[number, string]>): Written {
   const taken: string[] = []
-  for (let next = lines.next(); next.done !== true; next = lines.next()) {
-    const [, line] = next.value
-    if (/^\s*'''\s*(#.*)?$/.test(line)) return { text: taken.join('\n').trim() }
-    taken.push(line)
+  for (let line: string | undefined = first; line !== undefined; line = lines.next().value?.[1]) {
+    const [, last] = /^(.*?)'''\s*(?:#.*)?$/.exec(line) ?? []
+    taken.push(last ?? line)
+    if (last !== undefined) return { text: taken.join('\n').trim() }
   }
   return { problem: "expected a line with the closing '''" }
 }
@@ -77,8 +94,8 @@ function parseWritten(written: string): Written {
     return { text: quoted[1] ?? '' }
   }
   // RabbitMQ begins a comment at any #, and so cuts off passwords that contain one without a warning. Here
-  // a # in the middle of a word is an error that asks for quotes.
-  const text = written.replace(/(?:^|\s+)#.*$/, '')
+  // a # in the middle of a text is an error that asks for quotes.
+  const text = written.replace(/(?:^|\s+)#.*$|#\s.*$/, '')
   if (text === '') return { problem: 'no value' }
   if (text.includes('#')) return { problem: "a value with '#' must stand in single quotes" }
   return { text }

@@ -7,7 +7,7 @@ import type {
   ListenerAddress,
   RatioSetting,
   ScalarSetting,
-} from '../../shared/config/setting.ts'
+} from '../../../shared/config/setting.ts'
 
 /** The value; or what was expected instead, as a text that follows the word "expected". */
 export type Parsed<T> =
@@ -26,7 +26,7 @@ export function parseScalar(
     case 'duration':
       return parseDuration(setting, text)
     case 'ratio':
-      return inBounds(setting, /^\d*\.?\d+$/.test(text) ? Number(text) : undefined)
+      return inBounds(setting, /^\+?\d*\.?\d+(e[+-]?\d+)?$/i.test(text) ? Number(text) : undefined)
     case 'boolean':
       return parseBoolean(text)
     case 'string':
@@ -52,12 +52,23 @@ export function parseWord(words: readonly string[], text: string): Parsed<string
 export function parseAddress(name: string, text: string): Parsed<ListenerAddress> {
   const parts = /^(?:(?:\[([0-9a-fA-F:.%\w]+)\]|([\w.:%-]+)):)?(\d{1,5})$/.exec(text)
   const port = Number(parts?.[3] ?? Number.NaN)
-  if (parts === null || port > 65535) return { expected: 'PORT or HOST:PORT, PORT up to 65535' }
+  if (parts === null || port > 65535 || text.startsWith('unix:'))
+    return { expected: 'PORT or HOST:PORT, PORT up to 65535' }
   return { value: { name, host: parts[1] ?? parts[2] ?? '', port } }
 }
 
-/** Describes the valid values of a setting in words, for error messages and the documentation. */
-export function describeKind(setting: ScalarSetting): string {
+/** Reads `unix:PATH:0` or `local:PATH:0`. Undefined for all other texts. */
+export function parseSocketPath(name: string, text: string): Parsed<ListenerAddress> | undefined {
+  const [, path] = /^(?:unix|local):(?!\d+$)(.+?)(?::0)?$/.exec(text) ?? []
+  if (path === undefined) return undefined
+  // That is what fits into the address of a socket on Linux.
+  if (Buffer.byteLength(path) > 107 || path.includes(':'))
+    return { expected: 'unix:PATH:0, with a PATH of at most 107 bytes and without a colon' }
+  return { value: { name, host: `unix:${path}`, port: 0 } }
+}
+
+/** Describes the valid values of a setting in words, for error messages. */
+function describeKind(setting: ScalarSetting): string {
   switch (setting.type) {
     case 'boolean':
       return 'true or false'
@@ -85,27 +96,19 @@ function parseInteger(setting: IntegerSetting, text: string): Parsed<number> {
   if (text === 'infinity' && setting.default === 'infinity')
     return { value: Number.POSITIVE_INFINITY }
   if (text === 'infinity' && setting.infinityIsMax) return { value: setting.max }
-  return inBounds(setting, /^-?\d+$/.test(text) ? Number(text) : undefined)
+  return inBounds(setting, /^[+-]?\d+$/.test(text) ? Number(text) : undefined)
 }
 
-// The units have the same meaning as in RabbitMQ: `k` and `KiB` are 1024 bytes, `kB` is 1000. Upper and
+// The units have the same meaning as in RabbitMQ: `Ki` and `KiB` are 1024 bytes, `k` and `kB` 1000. Upper and
 // lower case make no difference.
-const byteUnits: Readonly<Record<string, number>> = {
-  '': 1,
-  b: 1,
-  k: 2 ** 10,
-  kib: 2 ** 10,
-  kb: 1e3,
-  m: 2 ** 20,
-  mib: 2 ** 20,
-  mb: 1e6,
-  g: 2 ** 30,
-  gib: 2 ** 30,
-  gb: 1e9,
-  t: 2 ** 40,
-  tib: 2 ** 40,
-  tb: 1e12,
-}
+const byteUnits: Readonly<Record<string, number>> = Object.fromEntries([
+  ['', 1],
+  ['b', 1],
+  ...['k', 'm', 'g', 't', 'p'].flatMap((letter, at) => [
+    ...['i', 'ib'].map((ending) => [`${letter}${ending}`, 1024 ** (at + 1)]),
+    ...['', 'b'].map((ending) => [`${letter}${ending}`, 1000 ** (at + 1)]),
+  ]),
+])
 
 function parseBytes(setting: BytesSetting, text: string): Parsed<number> {
   return inBounds(setting, withUnit(text, byteUnits))

@@ -1,5 +1,5 @@
 // Issues X.509 certificates (RFC 5280) with P-256 keys. Node.js makes the keys and the signatures, but
-// has nothing that puts a certificate together, so its few fields are encoded here (DER).
+// has nothing that puts a certificate together.
 
 import type { KeyObject } from 'node:crypto'
 import {
@@ -12,8 +12,10 @@ import {
   sign,
   X509Certificate,
 } from 'node:crypto'
-import { addressBytes } from '../../shared/addresses.ts'
-import { Tag } from '../../shared/der-tags.ts'
+import { createRequire } from 'node:module'
+import { isIP } from 'node:net'
+import type * as Schema from '@peculiar/asn1-schema'
+import type * as X509 from '@peculiar/asn1-x509'
 
 /** Both in PEM format. */
 export interface Issued {
@@ -21,19 +23,8 @@ export interface Issued {
   readonly key: string
 }
 
-/** Object identifiers, encoded. */
-const oids = {
-  commonName: '550403',
-  subjectKeyIdentifier: '551d0e',
-  keyUsage: '551d0f',
-  subjectAltName: '551d11',
-  basicConstraints: '551d13',
-  authorityKeyIdentifier: '551d23',
-  extKeyUsage: '551d25',
-  serverAuth: '2b06010505070301',
-  clientAuth: '2b06010505070302',
-  ecdsaWithSha256: '2a8648ce3d040302',
-} as const
+const commonNameId = '2.5.4.3'
+const ecdsaWithSha256Id = '1.2.840.10045.4.3.2'
 
 const hourMs = 3_600_000
 
@@ -46,7 +37,7 @@ export class Authority {
   readonly certificate: string
   private readonly name: string
   private readonly keys: KeyPair
-  private readonly validity: Buffer
+  private readonly validity: X509.Validity
 
   /** A new authority. It and its certificates are valid for `days`. */
   static forDevelopment(days: number): Authority {
@@ -61,14 +52,16 @@ export class Authority {
   }
 
   private constructor(name: string, keys: KeyPair, validFrom: number, validTo: number) {
+    const x509 = loadLibrary()
     this.name = name
     this.keys = keys
-    this.validity = sequence(time(validFrom), time(validTo))
-    const yes = der(Tag.boolean, Buffer.of(0xff))
-    const signsCertificates = der(Tag.bitString, Buffer.of(2, 0b100))
+    this.validity = new x509.Validity({
+      notBefore: new Date(validFrom),
+      notAfter: new Date(validTo),
+    })
     this.certificate = this.sign(this.name, this.keys.publicKey, [
-      extension('basicConstraints', sequence(yes), yes),
-      extension('keyUsage', signsCertificates, yes),
+      extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true }), true),
+      extension(x509.id_ce_keyUsage, new x509.KeyUsage(x509.KeyUsageFlags.keyCertSign), true),
     ])
   }
 
@@ -87,47 +80,70 @@ export class Authority {
 
   private issue(
     name: string,
-    usages: readonly (keyof typeof oids)[],
-    ...extensions: Buffer[]
+    usages: readonly ('serverAuth' | 'clientAuth')[],
+    ...extensions: X509.Extension[]
   ): Issued {
     const { privateKey, publicKey } = newKeys()
-    const all = [extension('extKeyUsage', sequence(...usages.map(oid))), ...extensions]
+    const x509 = loadLibrary()
+    const usage = new x509.ExtendedKeyUsage(usages.map((each) => x509[`id_kp_${each}`]))
+    const all = [extension(x509.id_ce_extKeyUsage, usage), ...extensions]
     return {
       certificate: this.sign(name, publicKey, all),
       key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
     }
   }
 
-  private sign(subject: string, key: KeyObject, extensions: readonly Buffer[]): string {
-    const algorithm = sequence(oid('ecdsaWithSha256'))
-    const keyIds = [
-      extension('subjectKeyIdentifier', der(Tag.octetString, idOf(key))),
-      extension(
-        'authorityKeyIdentifier',
-        sequence(der(Tag.keyIdentifier, idOf(this.keys.publicKey))),
-      ),
-    ]
-    const body = sequence(
-      der(Tag.version, der(Tag.integer, Buffer.of(2))),
-      der(Tag.integer, Buffer.of(1), randomBytes(15)),
-      algorithm,
-      nameOf(this.name),
-      this.validity,
-      nameOf(subject),
-      bytesOf(key),
-      der(Tag.extensions, sequence(...keyIds, ...extensions)),
-    )
-    const signature = der(Tag.bitString, Buffer.of(0), sign('sha256', body, this.keys.privateKey))
-    return new X509Certificate(sequence(body, algorithm, signature)).toString()
+  private sign(subject: string, key: KeyObject, extensions: readonly X509.Extension[]): string {
+    const x509 = loadLibrary()
+    const { AsnConvert } = x509
+    const algorithm = new x509.AlgorithmIdentifier({ algorithm: ecdsaWithSha256Id })
+    const keyIdentifier = new x509.KeyIdentifier(idOf(this.keys.publicKey))
+    const body = new x509.TBSCertificate({
+      version: x509.Version.v3,
+      serialNumber: Uint8Array.of(1, ...randomBytes(15)).buffer,
+      signature: algorithm,
+      issuer: nameOf(this.name),
+      validity: this.validity,
+      subject: nameOf(subject),
+      subjectPublicKeyInfo: AsnConvert.parse(bytesOf(key), x509.SubjectPublicKeyInfo),
+      extensions: new x509.Extensions([
+        extension(x509.id_ce_subjectKeyIdentifier, new x509.SubjectKeyIdentifier(idOf(key))),
+        extension(
+          x509.id_ce_authorityKeyIdentifier,
+          new x509.AuthorityKeyIdentifier({ keyIdentifier }),
+        ),
+        ...extensions,
+      ]),
+    })
+    const signature = sign('sha256', Buffer.from(AsnConvert.serialize(body)), this.keys.privateKey)
+    const certificate = new x509.Certificate({
+      tbsCertificate: body,
+      signatureAlgorithm: algorithm,
+      signatureValue: Uint8Array.from(signature).buffer,
+    })
+    return new X509Certificate(Buffer.from(AsnConvert.serialize(certificate))).toString()
   }
 }
 
-function alternativeNames(hosts: readonly string[]): Buffer {
-  const names = hosts.map((host) => {
-    const address = addressBytes(host)
-    return address ? der(Tag.ipAddress, address) : der(Tag.dnsName, Buffer.from(host))
-  })
-  return extension('subjectAltName', sequence(...names))
+let library: (typeof Schema & typeof X509) | undefined
+
+/** An import would be loaded by every start, since the build joins this file with the command line. */
+function loadLibrary(): typeof Schema & typeof X509 {
+  library ??= {
+    ...(createRequire(import.meta.url)('@peculiar/asn1-schema') as typeof Schema),
+    ...(createRequire(import.meta.url)('@peculiar/asn1-x509') as typeof X509),
+  }
+  return library
+}
+
+function alternativeNames(hosts: readonly string[]): X509.Extension {
+  const { GeneralName, id_ce_subjectAltName, SubjectAlternativeName } = loadLibrary()
+  // A certificate has no place for the zone of an IPv6 address.
+  const names = hosts.map(
+    (host) =>
+      new GeneralName(isIP(host) ? { iPAddress: host.replace(/%.*/, '') } : { dNSName: host }),
+  )
+  return extension(id_ce_subjectAltName, new SubjectAlternativeName(names))
 }
 
 function keysFrom(seed: Buffer): KeyPair {
@@ -154,36 +170,18 @@ function idOf(key: KeyObject): Buffer {
   return createHash('sha256').update(bytesOf(key)).digest().subarray(0, 20)
 }
 
-function nameOf(commonName: string): Buffer {
-  return sequence(
-    der(Tag.set, sequence(oid('commonName'), der(Tag.utf8String, Buffer.from(commonName)))),
-  )
+function nameOf(commonName: string): X509.Name {
+  const x509 = loadLibrary()
+  const value = new x509.AttributeValue({ utf8String: commonName })
+  const attribute = new x509.AttributeTypeAndValue({ type: commonNameId, value })
+  return new x509.Name([new x509.RelativeDistinguishedName([attribute])])
 }
 
-function extension(name: keyof typeof oids, value: Buffer, critical: Buffer = Buffer.of()): Buffer {
-  return sequence(oid(name), critical, der(Tag.octetString, value))
-}
-
-/** Years have two digits until 2049, and four from then on. */
-function time(ms: number): Buffer {
-  const text = new Date(ms).toISOString().replaceAll(/[-:T]|\.\d+/g, '')
-  return text < '2050'
-    ? der(Tag.utcTime, Buffer.from(text.slice(2)))
-    : der(Tag.generalizedTime, Buffer.from(text))
-}
-
-function oid(name: keyof typeof oids): Buffer {
-  return der(Tag.oid, Buffer.from(oids[name], 'hex'))
-}
-
-function sequence(...parts: readonly Uint8Array[]): Buffer {
-  return der(Tag.sequence, ...parts)
-}
-
-function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
-  const content = Buffer.concat(parts)
-  const digits: number[] = []
-  for (let rest = content.length; rest > 0; rest >>= 8) digits.unshift(rest & 0xff)
-  const length = content.length < 0x80 ? [content.length] : [0x80 | digits.length, ...digits]
-  return Buffer.concat([Buffer.of(tag, ...length), content])
+function extension(extnID: string, value: object, critical = false): X509.Extension {
+  const { AsnConvert, Extension, OctetString } = loadLibrary()
+  return new Extension({
+    extnID,
+    critical,
+    extnValue: new OctetString(AsnConvert.serialize(value)),
+  })
 }

@@ -1,10 +1,10 @@
 // Checks whether somebody on the network can read or forge what authentication backends are told, and
 // whether they let everybody in.
 
-import { isSecureUrl, usesBackend } from '../../shared/config/auth-backends.ts'
-import { isAlwaysTrue } from '../../shared/config/ldap-query.ts'
-import { readProviders } from '../../shared/config/resource-servers.ts'
-import type { Config } from '../../shared/config/schema.ts'
+import { isSecureUrl, usesBackend } from '../../../shared/config/auth-backends.ts'
+import { isAlwaysTrue } from '../../../shared/config/ldap-query.ts'
+import { readProviders } from '../../../shared/config/resource-servers.ts'
+import type { Config } from '../../../shared/config/schema.ts'
 import type { Finding } from './finding.ts'
 import { unsafe } from './finding.ts'
 

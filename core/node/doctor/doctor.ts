@@ -1,5 +1,7 @@
 // `warren doctor`: names what is unsafe in an installation, and what to do about it.
 
+import { once } from 'node:events'
+import { createServer } from 'node:net'
 import type { LoadedConfig } from '../config/load.ts'
 import { checkBackends } from './backends.ts'
 import {
@@ -27,6 +29,7 @@ export async function examine(loaded: LoadedConfig): Promise<Finding[]> {
     ...(await checkRevocationLists(config, Date.now())),
     ...checkPermissions(loaded),
     ...checkProcess(loaded),
+    ...(await checkNodeJs()),
   ]
   return findings.sort((a, b) => Number(a.severity === 'advice') - Number(b.severity === 'advice'))
 }
@@ -73,4 +76,19 @@ function* checkProcess({ config, lines }: LoadedConfig): Generator<Finding> {
       'Run the broker as a user of its own.',
     )
   }
+}
+
+async function checkNodeJs(): Promise<Finding[]> {
+  const { missingInternals } = await import('../../../shared/system/node-internals.ts')
+  const server = createServer()
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const missing = missingInternals(server)
+  server.close()
+  return missing.map((name) =>
+    unsafe(
+      'node_internal_missing',
+      `Node.js ${process.versions.node} lacks ${name}, without which the broker does not start.`,
+      'Use an earlier release of Node.js, or a later one of Warren.',
+    ),
+  )
 }

@@ -1,8 +1,8 @@
 // Checks what other machines can reach, and whether that is encrypted.
 
-import { parseRanges } from '../../shared/addresses.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import { isLocalListener, serviceListeners } from '../../shared/config/services.ts'
+import { parseRanges } from '../../../shared/addresses.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { isLocalListener, serviceListeners } from '../../../shared/config/services.ts'
 import type { Finding } from './finding.ts'
 import { advice, unsafe } from './finding.ts'
 

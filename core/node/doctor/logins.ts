@@ -1,11 +1,11 @@
 // Checks who can log in without knowing a secret.
 
-import { basicAuthDisabled } from '../../shared/basic-auth.ts'
-import { backendBehind, readBackendChain } from '../../shared/config/auth-backends.ts'
-import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import { countListeners, listenerHost } from '../../shared/config/services.ts'
-import { formatHost } from '../../shared/listening-address.ts'
+import { basicAuthDisabled } from '../../../shared/basic-auth.ts'
+import { backendBehind, readBackendChain } from '../../../shared/config/auth-backends.ts'
+import { loadsDefinitions } from '../../../shared/config/definitions-settings.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { countListeners, listenerHost } from '../../../shared/config/services.ts'
+import { formatHost } from '../../../shared/listening-address.ts'
 import type { Finding } from './finding.ts'
 import { advice, unsafe } from './finding.ts'
 import { exposedListeners } from './listeners.ts'

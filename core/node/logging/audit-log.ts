@@ -1,10 +1,10 @@
 // Appends the audit log to its file or pipe, one JSON object a line. Rotation is left to the system.
 
 import { closeSync, constants, fstatSync, ftruncateSync, openSync } from 'node:fs'
-import type { AuditEntry } from '../../shared/audit.ts'
-import type { Log } from '../../shared/log.ts'
-import { shortened } from '../../shared/log.ts'
-import { TokenBucket } from '../../shared/token-bucket.ts'
+import type { AuditEntry } from '../../../shared/audit.ts'
+import type { Log } from '../../../shared/log.ts'
+import { shortened } from '../../../shared/log.ts'
+import { TokenBucket } from '../../../shared/token-bucket.ts'
 import { LineQueue } from './line-queue.ts'
 
 const burstRefusals = 2000

@@ -68,6 +68,13 @@ export class LineQueue {
     return this.waiting.reduce((sum, { entries }) => sum + entries, 0)
   }
 
+  /** Gives up the lines that wait, so that `fd` can be closed. */
+  discard(): void {
+    clearTimeout(this.timer)
+    for (const { entries } of this.waiting.splice(0))
+      this.owner.onFailed?.(entries, 'its reader is too slow')
+  }
+
   private flush(): void {
     const { waiting } = this
     let done = 0

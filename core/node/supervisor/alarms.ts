@@ -1,18 +1,19 @@
 // Raises and clears the alarms of a node, which block publishers while memory or disk run short.
 
 import { readFileSync } from 'node:fs'
-import { pageDiscarder } from '../../shared/allocator.ts'
-import type { Arena } from '../../shared/bus/arena.ts'
-import { IdleSlabs } from '../../shared/bus/idle-slabs.ts'
-import { Alarm, NodeWord } from '../../shared/bus/link.ts'
-import { shardGroups } from '../../shared/config/cluster-settings.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import type { Log } from '../../shared/log.ts'
-import { residentBytes } from '../../shared/resident-bytes.ts'
-import { freeBytes } from '../store/files/free-space.ts'
+import type { Arena } from '../../../shared/bus/arena.ts'
+import { IdleSlabs } from '../../../shared/bus/idle-slabs.ts'
+import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
+import { shardGroups } from '../../../shared/config/cluster-settings.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import type { Log } from '../../../shared/log.ts'
+import { pageDiscarder } from '../../../shared/system/allocator.ts'
+import { residentBytes } from '../../../shared/system/resident-bytes.ts'
+import { freeBytes } from '../../store/files/free-space.ts'
+import { availableBytes } from '../config/available-memory.ts'
 import type { DiskSample } from './disk-watch.ts'
 import { DiskShortage, DiskWatch, diskShortage, needsSmallLogs } from './disk-watch.ts'
-import { availableBytes, criticalBytes } from './memory-plan.ts'
+import { arenaBytes, criticalBytes } from './memory-plan.ts'
 import type { MemorySample } from './memory-watch.ts'
 import { MemoryWatch, otherBytes, usedBytes } from './memory-watch.ts'
 
@@ -64,7 +65,7 @@ export class Alarms {
   private ownIdleSlabs = 0
   /** The lowest `otherBytes` since garbage was collected. What the start has left behind counts as growth. */
   private leastOtherBytes = 0
-  private readonly criticalBytes: number
+  private readonly availableBytes: number
   private readonly diskWatch: DiskWatch
   /** The system was asked how much of the disk is free, and has not answered yet. */
   private lookingAtDisk = false
@@ -84,8 +85,9 @@ export class Alarms {
     this.events = events
     this.memoryWatch = new MemoryWatch(options.watermarkBytes, shardGroups(options.config))
     this.idleSlabs = new IdleSlabs(arena, pageDiscarder())
-    this.criticalBytes = criticalBytes(options.watermarkBytes, availableBytes(options.config))
+    this.availableBytes = availableBytes(options.config)
     this.diskWatch = new DiskWatch(options.diskLimitBytes)
+    this.setLimits(options.watermarkBytes, options.diskLimitBytes)
   }
 
   start(): void {
@@ -103,6 +105,23 @@ export class Alarms {
     clearTimeout(this.earlyLook)
     clearTimeout(this.earlyDiskLook)
     this.timer = undefined
+  }
+
+  /** A changed watermark counts at once, and a changed disk limit with the next look at the disk. */
+  setLimits(watermarkBytes: number, diskLimitBytes: number): void {
+    this.memoryWatch.watermark = watermarkBytes
+    this.diskWatch.limitBytes = diskLimitBytes
+    const groups = shardGroups(this.options.config)
+    this.arena.allow(arenaBytes(watermarkBytes / groups, this.availableBytes / groups))
+    if (this.timer === undefined) return
+    this.watchMemory()
+    this.watchDisk()
+    // Somebody may wait for a slab.
+    this.events.onChange()
+  }
+
+  private get criticalBytes(): number {
+    return criticalBytes(this.memoryWatch.watermark, this.availableBytes)
   }
 
   /** In a cluster, the memory alarm of any leader blocks the publishers of all. */
@@ -131,14 +150,13 @@ export class Alarms {
     this.isMemoryHigh = change ?? this.isMemoryHigh
     memoryNeighbours?.tell(this.ownIdleSlabs, this.isMemoryHigh)
     if (change === undefined) return
-    const { config, log, watermarkBytes } = this.options
+    const { config, log } = this.options
+    const { watermark } = this.memoryWatch
     const groups = shardGroups(config)
     const inMebibytes = (bytes: number): string => `${Math.round(bytes / 1024 / 1024)} MiB`
     const share =
-      groups === 1
-        ? ''
-        : ` (or ${inMebibytes(watermarkBytes / groups)} by the messages of this group)`
-    const amount = `${inMebibytes(watermarkBytes)} in use${share}`
+      groups === 1 ? '' : ` (or ${inMebibytes(watermark / groups)} by the messages of this group)`
+    const amount = `${inMebibytes(watermark)} in use${share}`
     // The alarm is set before it is logged, so whoever reads the line finds publishers blocked.
     this.set(Alarm.memory, change || this.isMemoryHighInCluster)
     if (change)
@@ -149,8 +167,8 @@ export class Alarms {
   }
 
   private sampleMemory(): MemorySample {
-    const { watermarkBytes, memoryNeighbours } = this.options
-    const isBeyond = residentBytes(readFileSync) > watermarkBytes
+    const { memoryNeighbours } = this.options
+    const isBeyond = residentBytes(readFileSync) > this.memoryWatch.watermark
     this.ownIdleSlabs = this.idleSlabs.look(performance.now(), isBeyond)
     return {
       residentBytes: residentBytes(readFileSync),
@@ -163,7 +181,7 @@ export class Alarms {
   private collectIfGrown(sample: MemorySample): void {
     const other = otherBytes(sample)
     this.leastOtherBytes = Math.min(this.leastOtherBytes, other)
-    const free = this.options.watermarkBytes - usedBytes(sample)
+    const free = this.memoryWatch.watermark - usedBytes(sample)
     if (this.isMemoryHigh || other - this.leastOtherBytes < Math.max(free, garbageBytesMin)) return
     this.leastOtherBytes = other
     this.events.collectGarbage()
@@ -172,7 +190,7 @@ export class Alarms {
   /** In a small container, all memory could be gone before the next regular look. */
   private planEarlyLook(used: number): void {
     clearTimeout(this.earlyLook)
-    const next = [this.options.watermarkBytes, this.criticalBytes].find((at) => at >= used)
+    const next = [this.memoryWatch.watermark, this.criticalBytes].find((at) => at >= used)
     const ms = next === undefined ? sampleMs : (next - used) / growthBytesPerMsMax
     if (ms < sampleMs)
       this.earlyLook = setTimeout(() => this.watchMemory(true), Math.max(sampleMsMin, ms))

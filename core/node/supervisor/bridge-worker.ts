@@ -3,11 +3,12 @@
 // gateway tell each other, so to the supervisor this thread is the gateway.
 
 import { parentPort, workerData } from 'node:worker_threads'
-import { assert } from '../../shared/assert.ts'
-import { Bridge } from '../../shared/bus/bridge.ts'
-import { encodeBridgeStart } from '../../shared/bus/bridge-wire.ts'
-import type { GatewayMail, GatewayStart, ThreadReport } from '../../shared/bus/mail.ts'
-import type { Config } from '../../shared/config/schema.ts'
+import { assert } from '../../../shared/assert.ts'
+import { Arena } from '../../../shared/bus/arena.ts'
+import { Bridge } from '../../../shared/bus/bridge.ts'
+import { encodeBridgeStart } from '../../../shared/bus/bridge-wire.ts'
+import type { GatewayMail, GatewayStart, ThreadReport } from '../../../shared/bus/mail.ts'
+import type { Config } from '../../../shared/config/schema.ts'
 import { spawnGateway } from './gateway-process.ts'
 
 assert(parentPort !== null, 'a bridge runs as a worker thread')
@@ -33,7 +34,7 @@ socket.write(
     name: start.name,
     protocols: start.protocols,
     shards: start.links.length,
-    arenaBytes: start.arena.data.byteLength,
+    arenaBytes: new Arena(start.arena).usable() * start.arena.slabBytes,
     settings: start.settings,
   }),
 )

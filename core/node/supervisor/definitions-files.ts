@@ -8,11 +8,12 @@ import type { RequestOptions } from 'node:https'
 import { get as getSecurely } from 'node:https'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
-import type { Config } from '../../shared/config/schema.ts'
-import { DefinitionsError } from '../../shared/definitions/faults.ts'
-import { decodeFile, parseFileText } from '../../shared/definitions/file-text.ts'
-import type { ReadDefinitions } from '../../shared/definitions/reader.ts'
-import { readDefinitions } from '../../shared/definitions/reader.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { DefinitionsError } from '../../../shared/definitions/faults.ts'
+import { decodeFile, parseFileText } from '../../../shared/definitions/file-text.ts'
+import type { ReadDefinitions } from '../../../shared/definitions/reader.ts'
+import { readDefinitions } from '../../../shared/definitions/reader.ts'
+import { systemExchanges } from '../../../shared/topology/system-exchanges.ts'
 
 /** One file, ready to be tried. */
 export interface DefinitionsFile extends ReadDefinitions {
@@ -49,7 +50,10 @@ export async function readConfiguredDefinitions(
     const text = bytes.toString()
     hash.update(`${text.length}:${text}`)
   }
-  return { files: await Promise.all(files.map(parse)), hash: hash.digest('hex') }
+  return {
+    files: await Promise.all(files.map((file) => parse(file, config))),
+    hash: hash.digest('hex'),
+  }
 }
 
 interface FileBytes {
@@ -72,9 +76,10 @@ function readFiles(path: string): FileBytes[] {
   }
 }
 
-async function parse({ origin, bytes }: FileBytes): Promise<DefinitionsFile> {
+async function parse({ origin, bytes }: FileBytes, config: Config): Promise<DefinitionsFile> {
   try {
-    return { origin, ...readDefinitions(await parseFileText(decodeFile(bytes))) }
+    const file = await parseFileText(decodeFile(bytes))
+    return { origin, ...readDefinitions(file, undefined, systemExchanges(config)) }
   } catch (error) {
     throw new DefinitionsError(`definitions in ${origin}: ${messageOf(error)}`)
   }

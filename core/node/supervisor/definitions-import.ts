@@ -1,12 +1,12 @@
 // Imports the definitions that the configuration names, before clients are let in.
 
-import { faultsText } from '../../shared/definitions/faults.ts'
-import type { SendCommand } from '../../shared/definitions/import.ts'
-import { importSteps, runSteps } from '../../shared/definitions/import.ts'
-import { lastImportParameter } from '../../shared/definitions/last-import.ts'
-import { tryImport } from '../../shared/definitions/trial.ts'
-import { firstWarnings, logWarnings } from '../../shared/definitions/warnings.ts'
-import type { Log } from '../../shared/log.ts'
+import { faultsText } from '../../../shared/definitions/faults.ts'
+import type { SendCommand } from '../../../shared/definitions/import.ts'
+import { importSteps, runSteps } from '../../../shared/definitions/import.ts'
+import { lastImportParameter } from '../../../shared/definitions/last-import.ts'
+import { tryImport } from '../../../shared/definitions/trial.ts'
+import { firstWarnings, logWarnings } from '../../../shared/definitions/warnings.ts'
+import type { Log } from '../../../shared/log.ts'
 import type { ConfiguredDefinitions, DefinitionsFile } from './definitions-files.ts'
 
 /** How often a long import tells how far it has come. */

@@ -2,13 +2,13 @@
 // full disk refuses declarations too. A cluster cannot even deliver then, since that has to be replicated.
 
 import { statfs } from 'node:fs/promises'
-import { isClustered } from '../../shared/config/cluster-settings.ts'
-import type { Log } from '../../shared/log.ts'
-import { volumeOf } from '../../shared/volume.ts'
+import { isClustered } from '../../../shared/config/cluster-settings.ts'
+import type { Log } from '../../../shared/log.ts'
+import { volumeOf } from '../../../shared/volume.ts'
+import { availableBytes } from '../config/available-memory.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import { isSet } from '../config/resolution.ts'
 import { diskLimitBytes } from './disk-watch.ts'
-import { availableBytes } from './memory-plan.ts'
 
 /** The logs and the messages that are under way grow by this much before an alarm stops the publishers. */
 const nodeBytes = 1e9

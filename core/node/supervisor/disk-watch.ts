@@ -1,7 +1,7 @@
 // Decides when the disk alarm begins and ends. While it lasts, publishers are blocked
 // (`connection.blocked`).
 
-import type { Config } from '../../shared/config/schema.ts'
+import type { Config } from '../../../shared/config/schema.ts'
 
 /** The state of the disk at one moment. */
 export interface DiskSample {
@@ -51,7 +51,7 @@ export function needsSmallLogs(
 }
 
 export class DiskWatch {
-  readonly limitBytes: number
+  limitBytes: number
   private raised: boolean
 
   constructor(limitBytes: number) {

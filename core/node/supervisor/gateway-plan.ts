@@ -1,10 +1,11 @@
 // Decides which gateways a node has, and which services share one.
 
-import { isClustered } from '../../shared/config/cluster-settings.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import type { ServiceName } from '../../shared/config/services.ts'
-import { countListeners, protocolNames } from '../../shared/config/services.ts'
-import { linksGateway } from '../../shared/links/status.ts'
+import { isClustered } from '../../../shared/config/cluster-settings.ts'
+import { countGateways } from '../../../shared/config/gateway-threads.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import type { ServiceName } from '../../../shared/config/services.ts'
+import { countListeners, protocolNames } from '../../../shared/config/services.ts'
+import { linksGateway } from '../../../shared/links/status.ts'
 
 /** One gateway. It is a thread, or a process that a thread of the node represents (bridge-worker.ts). */
 export interface GatewayPlan {
@@ -13,6 +14,8 @@ export interface GatewayPlan {
   readonly isolation: 'thread' | 'process'
   /** Shard 0 works on its thread. */
   readonly hasShard: boolean
+  /** It listens on the ports of this service once the first gateway of the service has opened them. */
+  readonly joins?: ServiceName
 }
 
 /** The gateway for shovels and federation. It is started when the node has its first link. */
@@ -34,13 +37,19 @@ export function planGateways(config: Config): GatewayPlan[] {
   for (const service of isClustered(config) ? [] : protocolNames) {
     if (countListeners(config, service) === 0) continue
     const isolation = config[`gateways.${service}.isolation`]
-    const asked = config[`gateways.${service}.workers`]
+    const asked = countGateways(config, service)
     const workers = isolation === 'process' ? Math.max(1, asked) : asked
     if (workers === 0) shared.push(service)
     for (let i = 1; i <= workers; i++) {
       const name = i === 1 ? service : `${service}-${i}`
       const hasShard = plans.length === 0 && sharesShard(config, isolation)
-      plans.push({ name, services: [service], isolation, hasShard })
+      plans.push({
+        name,
+        services: [service],
+        isolation,
+        hasShard,
+        ...(i > 1 && { joins: service }),
+      })
     }
   }
   const isolation = config['gateways.shared.isolation']

@@ -5,9 +5,9 @@ import { spawn } from 'node:child_process'
 import { Socket } from 'node:net'
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { assert } from '../../shared/assert.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import { writeError } from './log-output.ts'
+import { assert } from '../../../shared/assert.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { writeError } from '../logging/log-output.ts'
 import { heapLimits } from './memory-plan.ts'
 
 /** `socket` carries its bridge. */
@@ -15,7 +15,7 @@ export function spawnGateway(
   config: Config,
   env: NodeJS.ProcessEnv,
 ): { child: ChildProcess; socket: Socket } {
-  const entry = new URL(`../../gateways/process${extname(import.meta.url)}`, import.meta.url)
+  const entry = new URL(`../../../gateways/process${extname(import.meta.url)}`, import.meta.url)
   // A young generation counts as three semi-spaces.
   const heapFlag = `--max-semi-space-size=${Math.ceil(heapLimits(config).maxYoungGenerationSizeMb / 3)}`
   // 'pipe' makes a pair of Unix sockets. They have no path that others could open, and they are closed

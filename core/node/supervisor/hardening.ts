@@ -2,7 +2,7 @@
 
 import { closeSync, writeFileSync } from 'node:fs'
 import { isatty } from 'node:tty'
-import type { Log } from '../../shared/log.ts'
+import type { Log } from '../../../shared/log.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import { checkCertificates, checkPermissions, checkRevocationLists } from '../doctor/files.ts'
 

@@ -4,13 +4,13 @@
 // ones. Those count for the memory alarm, which would then block all publishers until a restart.
 
 import { isMainThread } from 'node:worker_threads'
-import { withRests } from '../../shared/garbage.ts'
-import { loadLibc } from '../../shared/libc.ts'
+import { withRests } from '../../../shared/system/garbage.ts'
+import { loadLibc } from '../../../shared/system/libc.ts'
 
 let trim: (() => void) | undefined
 
 /** Threads that allocate wait meanwhile, about 0.1 s for each gigabyte that is given back. */
-export function trimForMemoryAlarm(): void {
+export function trimFreedMemory(): void {
   // One thread does it for the whole process.
   if (!isMainThread) return
   try {

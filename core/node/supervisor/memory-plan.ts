@@ -1,28 +1,16 @@
-// Decides how much memory the node may use, and how large the arena for messages is.
+// Divides the memory that the node may use: the heaps, the arena for messages, and nats-server.
 
-import { totalmem } from 'node:os'
-import { limitKeptMemory } from '../../shared/allocator.ts'
-import type { ArenaMemory } from '../../shared/bus/arena.ts'
-import { createArena } from '../../shared/bus/arena.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import { cgroupLimitBytes } from './cgroup-limit.ts'
+import type { ArenaMemory } from '../../../shared/bus/arena.ts'
+import { createArena } from '../../../shared/bus/arena.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { limitKeptMemory } from '../../../shared/system/allocator.ts'
+import { availableBytes, highWatermarkBytes } from '../config/available-memory.ts'
 
 const mebibyte = 1024 * 1024
 
 export interface HeapLimits {
   readonly maxOldGenerationSizeMb: number
   readonly maxYoungGenerationSizeMb: number
-}
-
-/** The memory of the machine, or the limit of the container or of the settings if that is lower. */
-export function availableBytes(config: Config): number {
-  const limits = [
-    totalmem(),
-    process.constrainedMemory(),
-    cgroupLimitBytes(),
-    config.total_memory_available_override_value,
-  ]
-  return Math.min(...limits.filter((bytes) => bytes > 0))
 }
 
 /** How large the heap of one thread may grow; core/main.ts repeats this. */
@@ -37,14 +25,6 @@ export function heapLimits(config: Config): HeapLimits {
     // Node.js allows four times as much, which a burst of connections fills.
     maxYoungGenerationSizeMb: Math.min(48, (3 * mebibytes) / 256),
   }
-}
-
-/** The memory watermark: how many bytes the node may use before publishers are blocked. */
-export function highWatermarkBytes(config: Config, available: number): number {
-  const absolute = config['vm_memory_high_watermark.absolute']
-  return absolute > 0
-    ? absolute
-    : Math.floor(config['vm_memory_high_watermark.relative'] * available)
 }
 
 /** Has to be called once for the process of a node. */

@@ -1,7 +1,7 @@
 // Decides when the memory alarm begins and ends. While it lasts, publishers are blocked
 // (`connection.blocked`).
 
-import { slabBytes } from '../../shared/bus/arena.ts'
+import { slabBytes } from '../../../shared/bus/arena.ts'
 
 /** The memory of the process at one moment. */
 export interface MemorySample {
@@ -23,15 +23,19 @@ export function usedBytes({ residentBytes, slabsIdle }: MemorySample): number {
 
 /** Compares the memory in use with the watermark. */
 export class MemoryWatch {
-  private readonly watermark: number
-  private readonly messageBytesMax: number
+  watermark: number
+  private readonly groups: number
   private raised: boolean
 
-  /** With several `groups` of shards, the messages of each may take only its share of the watermark. */
   constructor(watermark: number, groups = 1) {
-    this.messageBytesMax = groups === 1 ? Number.POSITIVE_INFINITY : watermark / groups
+    this.groups = groups
     this.watermark = watermark
     this.raised = false
+  }
+
+  /** With several groups of shards, the messages of each may take only its share of the watermark. */
+  private get messageBytesMax(): number {
+    return this.groups === 1 ? Number.POSITIVE_INFINITY : this.watermark / this.groups
   }
 
   /** Returns true if the alarm has to begin now, false if it has to end, undefined if nothing changes. */

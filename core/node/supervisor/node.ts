@@ -1,37 +1,45 @@
 // What `warren start` does: it runs a node in this process until the process ends.
 
+import { readFileSync } from 'node:fs'
 import { extname } from 'node:path'
-import type { Audit } from '../../shared/audit.ts'
-import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
-import type { ClusterReport } from '../../shared/cluster.ts'
-import { shardGroups } from '../../shared/config/cluster-settings.ts'
-import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import type { SendCommand } from '../../shared/definitions/import.ts'
-import { growDescriptorTable } from '../../shared/descriptor-table.ts'
-import type { ListeningAddress } from '../../shared/listening-address.ts'
-import type { Log } from '../../shared/log.ts'
-import { registryShard } from '../../shared/placement.ts'
-import { hideUrlSecrets } from '../../shared/redaction.ts'
+import type { Audit } from '../../../shared/audit.ts'
+import type { CommandAnswer, CommandName, CommandOf } from '../../../shared/bus/commands.ts'
+import type { ClusterReport } from '../../../shared/cluster.ts'
+import { shardGroups } from '../../../shared/config/cluster-settings.ts'
+import { loadsDefinitions } from '../../../shared/config/definitions-settings.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import type { SendCommand } from '../../../shared/definitions/import.ts'
+import type { ListeningAddress } from '../../../shared/listening-address.ts'
+import type { Log } from '../../../shared/log.ts'
+import type { AskNode } from '../../../shared/node-control.ts'
+import { registryShard } from '../../../shared/placement.ts'
+import { hideUrlSecrets } from '../../../shared/redaction.ts'
+import { optimizeSooner } from '../../../shared/system/optimizer.ts'
+import { residentBytes } from '../../../shared/system/resident-bytes.ts'
+import { scratchFolder } from '../../store/files/layout.ts'
+import type { DataDirectory } from '../../store/files/node-directory.ts'
+import { DataDirectoryError, openDataDirectory } from '../../store/files/node-directory.ts'
+import { Trash } from '../../store/files/trash.ts'
+import { TransactionGate } from '../../store/metadata/transaction-gate.ts'
 import type { BackupLeases } from '../backup/lease.ts'
+import { availableBytes, highWatermarkBytes } from '../config/available-memory.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import { isSet } from '../config/resolution.ts'
-import { scratchFolder } from '../store/files/layout.ts'
-import type { DataDirectory } from '../store/files/node-directory.ts'
-import { DataDirectoryError, openDataDirectory } from '../store/files/node-directory.ts'
-import { Trash } from '../store/files/trash.ts'
-import { TransactionGate } from '../store/metadata/transaction-gate.ts'
+import { AuditLog } from '../logging/audit-log.ts'
+import { writeError } from '../logging/log-output.ts'
+import { NodeLog } from '../logging/node-log.ts'
 import type { MemoryNeighbours } from './alarms.ts'
-import { AuditLog } from './audit-log.ts'
-import { createConsoleLog } from './console-log.ts'
 import type { ConfiguredDefinitions } from './definitions-files.ts'
 import { chooseDiskLimit } from './disk-limit.ts'
 import { diskLimitBytes } from './disk-watch.ts'
 import { describeShardThreads } from './gateway-plan.ts'
 import { hardenProcess } from './hardening.ts'
-import { writeError } from './log-output.ts'
-import { arenaBytes, availableBytes, highWatermarkBytes, reserveArena } from './memory-plan.ts'
+import { trimFreedMemory } from './malloc-trim.ts'
+import { arenaBytes, reserveArena } from './memory-plan.ts'
+import { NodeControl } from './node-control.ts'
+import { lookMs, QuietWatch } from './quiet-watch.ts'
 import { unmetRequirements } from './requirements.ts'
+import { awaitStartupDelay } from './startup-delay.ts'
 import { Supervisor } from './supervisor.ts'
 import type { RemoteShards } from './supervisor-options.ts'
 
@@ -52,6 +60,7 @@ export interface LeaderHost {
   readonly directory: DataDirectory
   readonly log: Log
   readonly audit: Audit
+  readonly askNode: AskNode
   /** The node has served clients before, so definitions that cannot be imported must not end it. */
   readonly isTakeover: boolean
   /** Resolves when the node is about to lead. Before that, the broker only starts its threads. */
@@ -81,7 +90,8 @@ export async function runNode(
     process.exitCode = 1
     return undefined
   }
-  const log = leader?.log ?? createConsoleLog(asked)
+  const nodeLog = leader === undefined ? new NodeLog(asked) : undefined
+  const { log } = (nodeLog ?? leader) as Pick<NodeLog, 'log'>
   for (const warning of warnings) log.warn(warning)
   const auditLog = leader === undefined ? openAuditLog(asked, log) : undefined
   if (auditLog === 'unusable') return undefined
@@ -93,35 +103,30 @@ export async function runNode(
   if (leader === undefined) reportDirectory(log, directory)
   const config = await configFor(loaded, directory, leader)
   if (leader === undefined) log.info(describeShardThreads(config))
-  const available = availableBytes(config)
-  const watermarkBytes = highWatermarkBytes(config, available)
-  // The arenas of all groups must fit into the machine together, or the system would refuse to start a process.
-  const groups = shardGroups(config)
   const trash = leader === undefined ? new Trash(scratchFolder(directory.path), log) : undefined
   void trash?.open()
+  const control = nodeLog && new NodeControl({ loaded, config, nodeLog, auditLog })
   const supervisor: Supervisor = new Supervisor({
     config,
     log,
     audit: leader?.audit ?? ((entry) => auditLog?.write(entry)),
+    askNode: control === undefined ? leader?.askNode : (_, request) => control.carryOut(request),
     trash,
-    watermarkBytes,
     disk: { salt: directory.facts.salt, stoppedCleanly: directory.stoppedCleanly },
-    diskLimitBytes: diskLimitBytes(config, available),
-    arena: reserveArena(arenaBytes(watermarkBytes / groups, available / groups)),
+    ...resourcesOf(config),
     ...threadUrls(),
     prepare: async () => {
       const toImport = await definitions
       // They can be large, and nobody needs them afterwards.
       definitions = undefined
-      if (typeof toImport !== 'object') return undefined
-      const problem = await importDefinitions(toImport, config, supervisor, log)
-      return problem !== undefined && leader?.isTakeover ? skipImport(log, problem) : problem
+      return prepareForClients(toImport, config, supervisor, log, leader)
     },
     onReady: () => {
       if (leader !== undefined) return leader.onReady(supervisor)
       logReady(log)
-      supervisor.tellHttp({ mail: 'loadApi' })
-      growDescriptorTable()
+      supervisor.tellHttp({ mail: 'keepStatistics' })
+      shrinkWhenQuiet(supervisor)
+      optimizeSooner()
     },
     onClusterReport: leader?.onReport,
     listening: leader?.listening,
@@ -136,18 +141,30 @@ export async function runNode(
   })
   if (leader === undefined) stopWithProcess(supervisor)
   TransactionGate.current().closeAtExit()
+  control?.connect(supervisor)
   supervisor.start()
   if (leader !== undefined) supervisor.keptTlsFiles = (await leader.activated).keptTlsFiles
   supervisor.alarms.start()
   await definitions
   leader?.onStart(supervisor)
   serveBackups(directory, supervisor, log)
-  if (leader === undefined)
-    hardenProcess(loaded, log, () => {
-      auditLog?.reopen()
-      supervisor.reload()
-    })
+  if (control !== undefined) hardenProcess(loaded, log, () => void control.onSignal())
   return { admin: (command) => supervisor.admin(command) }
+}
+
+/** Returns the problem that keeps the node from starting, if there is one. */
+async function prepareForClients(
+  definitions: Awaited<ReturnType<typeof readDefinitions>> | undefined,
+  config: Config,
+  supervisor: Supervisor,
+  log: Log,
+  leader: LeaderHost | undefined,
+): Promise<string | undefined> {
+  // A node of a cluster has waited at its own start, and must not do so again at a takeover.
+  if (leader === undefined) await awaitStartupDelay(config, log)
+  if (typeof definitions !== 'object') return undefined
+  const problem = await importDefinitions(definitions, config, supervisor, log)
+  return problem !== undefined && leader?.isTakeover ? skipImport(log, problem) : problem
 }
 
 /** The configuration with all that depends on the data directory. A cluster node has its disk limit already. */
@@ -161,19 +178,51 @@ async function configFor(
   return { ...config, 'disk_free_limit.absolute': await chooseDiskLimit(loaded, path, shards) }
 }
 
+function resourcesOf(config: Config) {
+  const available = availableBytes(config)
+  // The arenas of all groups must fit into the machine together, or the system would refuse to start a process.
+  const share = available / shardGroups(config)
+  return {
+    watermarkBytes: highWatermarkBytes(config, available),
+    diskLimitBytes: diskLimitBytes(config, available),
+    // An arena cannot grow, so it is made for the highest watermark that an operator could set (see Arena.allow).
+    arena: reserveArena(arenaBytes(share, share)),
+  }
+}
+
 function threadUrls() {
   const ending = extname(import.meta.url)
   return {
-    logUrl: new URL(`../store/wal/log-worker${ending}`, import.meta.url),
-    readerUrl: new URL(`../store/streams/stream-reader-worker${ending}`, import.meta.url),
-    metadataUrl: new URL(`../store/metadata/metadata-worker${ending}`, import.meta.url),
-    shardUrl: new URL(`../shard/worker${ending}`, import.meta.url),
-    localShardUrl: new URL(`../shard/local-shard${ending}`, import.meta.url),
-    gatewayUrl: new URL(`../../gateways/worker${ending}`, import.meta.url),
-    httpUrl: new URL(`../../gateways/http-worker${ending}`, import.meta.url),
-    linksUrl: new URL(`../../gateways/links-worker${ending}`, import.meta.url),
+    logUrl: new URL(`../../store/wal/log-worker${ending}`, import.meta.url),
+    readerUrl: new URL(`../../store/streams/stream-reader-worker${ending}`, import.meta.url),
+    metadataUrl: new URL(`../../store/metadata/metadata-worker${ending}`, import.meta.url),
+    shardUrl: new URL(`../../shard/worker${ending}`, import.meta.url),
+    localShardUrl: new URL(`../../shard/local-shard${ending}`, import.meta.url),
+    gatewayUrl: new URL(`../../../gateways/worker${ending}`, import.meta.url),
+    httpUrl: new URL(`../../../gateways/http-worker${ending}`, import.meta.url),
+    linksUrl: new URL(`../../../gateways/links-worker${ending}`, import.meta.url),
     bridgeUrl: new URL(`./bridge-worker${ending}`, import.meta.url),
   }
+}
+
+/** Threads that collect at the same time share the cores, and each is held up several times as long. */
+const collectionGapMs = 150
+
+function shrinkWhenQuiet(supervisor: Supervisor): void {
+  const watch = new QuietWatch({
+    busyMs: () => {
+      const { system, user } = process.cpuUsage()
+      return (system + user) / 1000
+    },
+    residentBytes: () => residentBytes(readFileSync),
+    collectGarbage: (quietAfter) => {
+      const collections = supervisor.collections({ mail: 'collectGarbage', quietAfter })
+      for (const [index, collect] of collections.entries())
+        setTimeout(collect, index * collectionGapMs).unref()
+    },
+    trim: trimFreedMemory,
+  })
+  setInterval(() => watch.look(), lookMs).unref()
 }
 
 function serveBackups({ facts, serve }: DataDirectory, supervisor: Supervisor, log: Log): void {
@@ -208,7 +257,7 @@ async function readDefinitions(
 ): Promise<ConfiguredDefinitions | undefined | 'unusable'> {
   if (!loadsDefinitions(config)) return undefined
   const { readConfiguredDefinitions } = await import('./definitions-files.ts')
-  const { DefinitionsError } = await import('../../shared/definitions/faults.ts')
+  const { DefinitionsError } = await import('../../../shared/definitions/faults.ts')
   await leader?.activated
   try {
     return await readConfiguredDefinitions(config, leader?.isTakeover)

@@ -2,9 +2,9 @@
 // gets one clear message instead of a crash.
 
 import { accessSync, constants } from 'node:fs'
-import type { Config } from '../../shared/config/schema.ts'
-import { usedTlsGroups } from '../../shared/config/services.ts'
-import { staticShovelProblems } from '../../shared/links/static-shovels.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { usedTlsGroups } from '../../../shared/config/services.ts'
+import { staticShovelProblems } from '../../../shared/links/static-shovels.ts'
 
 /** The requirements that are not met, one sentence for each. */
 export function unmetRequirements(config: Config): string[] {

@@ -2,17 +2,17 @@
 // ring in each direction.
 
 import type { MessagePort } from 'node:worker_threads'
-import type { ArenaMemory } from '../../shared/bus/arena.ts'
-import { createDoorbell } from '../../shared/bus/doorbell.ts'
-import { createDurableWords } from '../../shared/bus/link.ts'
-import type { ShardStart } from '../../shared/bus/mail.ts'
-import { createRing } from '../../shared/bus/ring.ts'
-import { shardGroups } from '../../shared/config/cluster-settings.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import { createRateMemory } from '../state/publish-rates.ts'
-import { createShardCounters } from '../state/shard-counters.ts'
-import { logRingWords, requestRingWords } from '../store/format/log-wire.ts'
-import { createStreamMemory } from '../store/streams/stream-reader-wire.ts'
+import type { ArenaMemory } from '../../../shared/bus/arena.ts'
+import { createDoorbell } from '../../../shared/bus/doorbell.ts'
+import { createDurableWords } from '../../../shared/bus/link.ts'
+import type { ShardStart } from '../../../shared/bus/mail.ts'
+import { createRing } from '../../../shared/bus/ring.ts'
+import { shardGroups } from '../../../shared/config/cluster-settings.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { createRateMemory } from '../../shard/state/publish-rates.ts'
+import { createShardCounters } from '../../shard/state/shard-counters.ts'
+import { logRingWords, requestRingWords } from '../../store/format/log-wire.ts'
+import { createStreamMemory } from '../../store/streams/stream-reader-wire.ts'
 
 /** As large as a gateway's ring: forwarded publishes are records of the same size. */
 const peerRingWords = 64 * 1024
@@ -89,4 +89,12 @@ export function shardStarts(
     counters: createShardCounters(countedMax, shards),
     settings: config,
   }))
+}
+
+export function bellOf({ bells, shard }: ShardStart): SharedArrayBuffer {
+  return bells[shard] as SharedArrayBuffer
+}
+
+export function portsOf(start: ShardStart): MessagePort[] {
+  return start.metadata === undefined ? [] : [start.metadata]
 }

@@ -1,16 +1,18 @@
 // What a supervisor is started with, on a single node or on the leader of a cluster.
 
-import type { Audit } from '../../shared/audit.ts'
-import type { ArenaMemory } from '../../shared/bus/arena.ts'
-import type { GatewayStart } from '../../shared/bus/mail.ts'
-import type { ClusterReport } from '../../shared/cluster.ts'
-import type { ListeningAddress } from '../../shared/listening-address.ts'
-import type { Trash } from '../store/files/trash.ts'
+import type { Audit } from '../../../shared/audit.ts'
+import type { ArenaMemory } from '../../../shared/bus/arena.ts'
+import type { GatewayStart } from '../../../shared/bus/mail.ts'
+import type { ClusterReport } from '../../../shared/cluster.ts'
+import type { ListeningAddress } from '../../../shared/listening-address.ts'
+import type { AskNode } from '../../../shared/node-control.ts'
+import type { Trash } from '../../store/files/trash.ts'
 import type { AlarmOptions } from './alarms.ts'
 import type { DiskFacts } from './shard-starts.ts'
 
 export interface SupervisorOptions extends AlarmOptions {
   readonly audit?: Audit | undefined
+  readonly askNode?: AskNode | undefined
   readonly arena: ArenaMemory
   readonly disk: DiskFacts
   readonly shardUrl: URL

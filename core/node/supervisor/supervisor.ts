@@ -1,45 +1,52 @@
 // The supervisor runs in the main thread. It starts the threads of the node, connects gateways with shards,
 // starts a crashed gateway again, raises alarms, and stops everything in order. It never sees a message.
 
+import { hostname } from 'node:os'
 import type { MessagePort } from 'node:worker_threads'
 import { MessageChannel } from 'node:worker_threads'
-import { Arena } from '../../shared/bus/arena.ts'
-import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
-import { createDoorbell, Doorbell } from '../../shared/bus/doorbell.ts'
-import type { LinkMemory } from '../../shared/bus/link.ts'
-import { createLink, createNodeWords, NodeWord } from '../../shared/bus/link.ts'
+import { Arena } from '../../../shared/bus/arena.ts'
+import type { CommandAnswer, CommandName, CommandOf } from '../../../shared/bus/commands.ts'
+import { createDoorbell, Doorbell } from '../../../shared/bus/doorbell.ts'
+import { createLink, createNodeWords, NodeWord } from '../../../shared/bus/link.ts'
 import type {
+  CollectMail,
   GatewayMail,
   GatewayStart,
   LocalShardStart,
+  LogLine,
   LogMail,
   LogStart,
   ShardMail,
   ShardStart,
   StreamReaderStart,
   ThreadReport,
-} from '../../shared/bus/mail.ts'
-import { wallNow } from '../../shared/bus/wall-clock.ts'
-import { collectForMemoryAlarm } from '../../shared/garbage.ts'
-import type { ListeningAddress } from '../../shared/listening-address.ts'
-import { listeningLine } from '../../shared/listening-address.ts'
-import type { ErrorFields } from '../../shared/log.ts'
-import { registryShard } from '../../shared/placement.ts'
-import type { KeptTlsFiles } from '../../shared/tls-check.ts'
-import { shardFolder } from '../store/files/layout.ts'
-import type { MetadataStart } from '../store/metadata/metadata-mail.ts'
+} from '../../../shared/bus/mail.ts'
+import { wallNow } from '../../../shared/bus/wall-clock.ts'
+import type { ListeningAddress } from '../../../shared/listening-address.ts'
+import { listeningLine } from '../../../shared/listening-address.ts'
+import type { ErrorFields } from '../../../shared/log.ts'
+import type { LiveSettings } from '../../../shared/node-control.ts'
+import { nodeNameOn } from '../../../shared/node-name.ts'
+import { registryShard } from '../../../shared/placement.ts'
+import { collectAsAsked } from '../../../shared/system/garbage.ts'
+import type { KeptTlsFiles } from '../../../shared/tls-check.ts'
+import { shardFolder } from '../../store/files/layout.ts'
+import type { MetadataStart } from '../../store/metadata/metadata-mail.ts'
 import { Alarms } from './alarms.ts'
 import { Backoff } from './backoff.ts'
+import { firstGateways, firstToListen, nextToListen } from './gateway-order.ts'
 import type { GatewayPlan } from './gateway-plan.ts'
 import { linksPlan, planGateways, showsNode } from './gateway-plan.ts'
-import { trimForMemoryAlarm } from './malloc-trim.ts'
+import { trimFreedMemory } from './malloc-trim.ts'
 import type { HeapLimits } from './memory-plan.ts'
 import { heapLimits } from './memory-plan.ts'
-import { shardStarts } from './shard-starts.ts'
+import { bellOf, portsOf, shardStarts } from './shard-starts.ts'
 import type { SupervisorOptions } from './supervisor-options.ts'
 import type { Thread, ThreadEvents } from './thread.ts'
 import { startThread } from './thread.ts'
+import type { GatewaySlot, LogSlot, MetadataSlot, ShardSlot } from './thread-slots.ts'
 import { ThreadWatch } from './thread-watch.ts'
+import { ticketSecrets } from './ticket-secrets.ts'
 import { until } from './until.ts'
 
 /** Exit code after a crash of a shard (EX_SOFTWARE of sysexits.h). */
@@ -51,39 +58,6 @@ const gatewayStopMs = 3600
 const shardFinishMs = 400
 const shardStopMs = 500
 const metadataStopMs = 300
-
-interface ShardSlot {
-  readonly thread: Thread
-  readonly bell: Doorbell
-  ready: boolean
-  /** The shard waits for no answer of another shard any more, and begins nothing new. */
-  finished: boolean
-  stopped: boolean
-  /** The shard has stopped because it was asked to, and has written everything to disk. */
-  stoppedCleanly: boolean
-}
-
-interface LogSlot {
-  readonly thread: Thread
-  readonly bell: Doorbell
-}
-
-interface MetadataSlot {
-  readonly thread: Thread
-  stopped: boolean
-}
-
-interface GatewaySlot {
-  readonly plan: GatewayPlan
-  readonly backoff: Backoff
-  thread: Thread | undefined
-  bell: Doorbell
-  links: readonly LinkMemory[]
-  /** See RemoteShards. */
-  disconnect: (() => void) | undefined
-  serving: boolean
-  stopped: boolean
-}
 
 type Phase = 'starting' | 'running' | 'stopping'
 
@@ -118,11 +92,13 @@ export class Supervisor {
   private isPrepared = false
   private mayListen = false
   private needsLinks: boolean
+  private live: LiveSettings | undefined
   /** Who waits for the answer to an operator's command, by the number of the command. */
   private readonly answers: Map<number, CommandSink>
   private lastRequest: number
   private lastLink: number
   private lastGateway: number
+  private readonly renewTicketSecret = ticketSecrets((mail) => this.tellGateways(mail))
 
   constructor(options: SupervisorOptions) {
     this.options = options
@@ -135,7 +111,11 @@ export class Supervisor {
     this.shardStarts = []
     this.alarms = new Alarms(options, this.arena, this.nodeWords, {
       onChange: () => this.wakeAll(),
-      collectGarbage: () => this.collectGarbage(),
+      collectGarbage: () => {
+        options.onClusterReport?.({ about: 'collectGarbage' })
+        for (const collect of this.collections({ mail: 'collectGarbage' })) collect()
+        trimFreedMemory()
+      },
     })
     this.watch = new ThreadWatch({
       timeoutMs: options.config.thread_timeout,
@@ -201,7 +181,7 @@ export class Supervisor {
       })
     }
     for (const plan of plans) this.addGateway(plan)
-    for (const slot of this.firstGateways()) this.startGateway(slot)
+    for (const slot of firstGateways(this.gateways)) this.startGateway(slot)
   }
 
   private isRemote(shard: number): boolean {
@@ -251,7 +231,7 @@ export class Supervisor {
     })
   }
 
-  /** See LeasedNode in core/backup/lease.ts. */
+  /** See LeasedNode in core/node/backup/lease.ts. */
   pauseWriters(memory: SharedArrayBuffer): number {
     if (this.phase !== 'running') return 0
     for (const shard of this.logs.keys()) this.postLog(shard, { mail: 'pause', memory })
@@ -262,6 +242,18 @@ export class Supervisor {
   /** Makes all listeners read their certificate files again. */
   reload(): void {
     this.tellGateways({ mail: 'reloadTls' })
+  }
+
+  /** Takes over the settings that an operator can change. */
+  setLive(live: LiveSettings): void {
+    this.live = live
+    this.alarms.setLimits(live.memoryLimit, live.diskLimit)
+    this.tellHttp({ mail: 'live', live })
+  }
+
+  publishLog(line: Omit<LogLine, 'node'>): void {
+    const lines = [{ ...line, node: nodeNameOn(hostname()) }]
+    if (this.phase === 'running') this.tellShard(registryShard, { mail: 'logLines', lines })
   }
 
   /** Ends every thread at once. */
@@ -464,6 +456,7 @@ export class Supervisor {
     if (!hasShard)
       this.watch.add(`gateway ${name}`, bell, slot.plan === linksPlan ? 'background' : 'vital')
     if (!showsNode(slot.plan)) return
+    if (this.live !== undefined) this.postGateway(slot, { mail: 'live', live: this.live })
     for (const address of this.listening.values()) {
       this.postGateway(slot, { mail: 'listening', ...address })
     }
@@ -523,33 +516,27 @@ export class Supervisor {
   listen(): void {
     if (this.mayListen) return
     this.mayListen = true
-    for (const slot of this.firstGateways()) this.letListen(slot)
+    for (const slot of firstToListen(this.gateways)) this.letListen(slot)
   }
 
   private letListen(slot: GatewaySlot): void {
-    this.postGateway(slot, { mail: 'listen', keptTlsFiles: this.keptTlsFiles })
+    const joinsPorts = slot.plan.joins !== undefined || this.phase === 'running'
+    this.postGateway(slot, { mail: 'listen', keptTlsFiles: this.keptTlsFiles, joinsPorts })
   }
 
   get isListening(): boolean {
     return this.gateways.every(({ serving }) => serving)
   }
 
-  /** The gateways for AMQP, which most clients use. The others start when these have loaded their code. */
-  private firstGateways(): readonly GatewaySlot[] {
-    const amqp = this.gateways.filter(({ plan }) => plan.services.includes('amqp'))
-    return amqp.length > 0 ? amqp : this.gateways
-  }
-
   private startOtherGateways(): void {
     for (const slot of this.gateways) if (slot.thread === undefined) this.startGateway(slot)
   }
 
-  /** The others listen last, so that AMQP is served when a health check is answered. */
   private onServing(slot: GatewaySlot): void {
-    const first = this.firstGateways()
     slot.serving = true
-    if (this.phase === 'starting' && first.includes(slot) && first.every(({ serving }) => serving))
-      for (const other of this.gateways) if (!first.includes(other)) this.letListen(other)
+    if (this.phase === 'starting')
+      for (const next of nextToListen(this.gateways, slot)) this.letListen(next)
+    if (this.gateways.some(({ plan }) => plan.joins)) this.renewTicketSecret()
     this.checkReady()
   }
 
@@ -559,6 +546,11 @@ export class Supervisor {
     else if (report.report === 'reloadAsked') {
       this.reload()
       this.options.onClusterReport?.({ about: 'reloadTls' })
+    } else if (report.report === 'askNode') {
+      const { thread } = slot
+      void this.options
+        .askNode?.(report.node, report.request)
+        .then((answer) => thread?.post({ mail: 'nodeAnswer', id: report.id, answer }))
     } else if (report.report === 'listening') this.onListening(report)
     else if (report.report === 'ready' && this.phase === 'starting') this.startOtherGateways()
     else if (report.report === 'serving') this.onServing(slot)
@@ -649,18 +641,17 @@ export class Supervisor {
     for (const { bell } of this.shards.values()) bell.ring()
   }
 
-  private collectGarbage(): void {
-    const mail = { mail: 'collectGarbage' } as const
-    for (const shard of this.shards.keys()) {
-      this.tellShard(shard, mail)
-      this.postLog(shard, mail)
-    }
-    for (const bell of this.readerBells) bell.ringMail()
-    this.tellGateways(mail)
-    this.metadata?.thread.post(mail)
-    this.options.onClusterReport?.({ about: 'collectGarbage' })
-    collectForMemoryAlarm()
-    trimForMemoryAlarm()
+  /** Each of these functions has one thread collect its garbage. */
+  collections(mail: CollectMail): (() => void)[] {
+    const ownThreads = [...this.shards.keys()].filter((shard) => shard !== 0 || !this.localShard)
+    return [
+      ...this.gateways.map((slot) => () => this.postGateway(slot, mail)),
+      ...ownThreads.map((shard) => () => this.tellShard(shard, mail)),
+      ...[...this.logs.keys()].map((shard) => () => this.postLog(shard, mail)),
+      ...this.readerBells.map((bell) => () => bell.ringMail()),
+      () => this.metadata?.thread.post(mail),
+      () => collectAsAsked(mail),
+    ]
   }
 
   private postShard(slot: ShardSlot, mail: ShardMail): void {
@@ -677,12 +668,4 @@ export class Supervisor {
   private postGateway(slot: GatewaySlot, mail: GatewayMail): void {
     slot.thread?.post(mail)
   }
-}
-
-function bellOf({ bells, shard }: ShardStart): SharedArrayBuffer {
-  return bells[shard] as SharedArrayBuffer
-}
-
-function portsOf(start: ShardStart): MessagePort[] {
-  return start.metadata === undefined ? [] : [start.metadata]
 }

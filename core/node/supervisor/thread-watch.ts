@@ -2,9 +2,9 @@
 // lives on and answers pings, so nobody else would. Probes are counted instead of time, so that a process that was
 // frozen as a whole does not blame its threads.
 
-import { Doorbell } from '../../shared/bus/doorbell.ts'
-import { NodeWord } from '../../shared/bus/link.ts'
-import type { Log } from '../../shared/log.ts'
+import { Doorbell } from '../../../shared/bus/doorbell.ts'
+import { NodeWord } from '../../../shared/bus/link.ts'
+import type { Log } from '../../../shared/log.ts'
 
 const probesPerTimeout = 10
 

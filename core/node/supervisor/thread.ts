@@ -3,7 +3,7 @@
 
 import type { MessagePort } from 'node:worker_threads'
 import { Worker } from 'node:worker_threads'
-import type { ThreadReport } from '../../shared/bus/mail.ts'
+import type { ThreadReport } from '../../../shared/bus/mail.ts'
 import type { HeapLimits } from './memory-plan.ts'
 
 /** What the supervisor hears from a thread. */

@@ -1,9 +1,9 @@
 // Accepts the messages that other shards forward to queues of this shard.
 
-import { EntryFlag, entryWords, extentWords, forwardEntryAt } from '../../shared/bus/wire.ts'
-import { timeOf } from '../../shared/clock.ts'
-import { furtherKeysOf } from '../message/further-keys.ts'
-import type { MessageTarget, Queue } from '../queue/queue.ts'
+import { EntryFlag, entryWords, extentWords, forwardEntryAt } from '../../../shared/bus/wire.ts'
+import { timeOf } from '../../../shared/clock.ts'
+import { furtherKeysOf } from '../../../shared/message/further-keys.ts'
+import type { MessageTarget, Queue } from '../../model/queue/queue.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { newDestinations } from '../state/destinations.ts'
 import type { PeerLink } from '../state/peer-link.ts'
@@ -61,7 +61,7 @@ export class Arrivals {
     const { words } = peer.in
     const e = i + forwardEntryAt
     const flags = words[i + 2] as number
-    if (!this.findTargets(words, e)) return false
+    if (!this.findTargets(peer, words, e)) return false
     const receipt = words[i + 1] === 1 ? peer.arrivalReceipt : undefined
     if (this.to.local.length === 0 && (flags & fromQueue) !== 0) {
       this.starved = false
@@ -82,7 +82,7 @@ export class Arrivals {
    * Sets `to` to the queues that the record names. Queues that were deleted meanwhile are left out,
    * unless that relied on their being empty. False if the declaration of one is still on its way here.
    */
-  private findTargets(words: Int32Array, e: number): boolean {
+  private findTargets(peer: PeerLink, words: Int32Array, e: number): boolean {
     const { queues, topology } = this.state
     const { to } = this
     const idsAt = e + entryWords + (words[e + 6] as number) * extentWords
@@ -92,7 +92,8 @@ export class Arrivals {
     to.logsAll = false
     for (let k = idsAt + 1; k <= end; k++) {
       const id = words[k] as number
-      const queue = id < 0 ? this.replyQueueOf(words, e, id) : queues.get(id)
+      const queue =
+        id < 0 ? this.replyQueueOf(words, e, id) : (queues.get(id) ?? this.historyOf(peer, id))
       if (queue === undefined && topology.isFutureId(id)) return false
       if (queue === undefined && queues.seals.wasFoundEmpty(id)) to.local[count++] = deletedAsEmpty
       if (queue === undefined) continue
@@ -103,6 +104,10 @@ export class Arrivals {
     // Setting the length to 0 first would free the memory of the array for each message.
     if (to.local.length !== count) to.local.length = count
     return true
+  }
+
+  private historyOf({ shard }: PeerLink, id: number): MessageTarget | undefined {
+    return this.state.histories.byId.get(id)?.targetFor(shard)
   }
 
   /**

@@ -1,7 +1,7 @@
 // Finds out permissions that only a directory or web service knows. The shard never waits for it: it
 // asks the connection's gateway, and until the answer comes, the connection's work stays in its backlog.
 
-import type { BackendAnswers, Permission } from '../../shared/topology/rights.ts'
+import type { BackendAnswers, Permission } from '../../../shared/topology/rights.ts'
 import type { ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { FanOutScheduler } from './fan-out-scheduler.ts'

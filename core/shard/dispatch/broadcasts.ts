@@ -4,10 +4,10 @@
 // would keep that thread busy for many seconds. The gateway therefore says which filters have many subscribers.
 // Their messages count as fan-outs (see FanOutScheduler), and only so many may wait to be written to sockets.
 
-import { topicToRoutingKey } from '../../shared/message/native-part.ts'
-import { TextMap } from '../../shared/text-map.ts'
-import { UnwrittenBytes } from '../queue/unwritten-bytes.ts'
-import { TopicTrie } from '../routing/topic-trie.ts'
+import { topicToRoutingKey } from '../../../shared/message/native-part.ts'
+import { TextMap } from '../../../shared/text-map.ts'
+import { UnwrittenBytes } from '../../model/queue/unwritten-bytes.ts'
+import { TopicTrie } from '../../model/routing/topic-trie.ts'
 import type { ShardState } from '../state/shard-state.ts'
 
 /** Bytes that may wait for all subscribers together. With 10,000 of them, each has less than a small block. */

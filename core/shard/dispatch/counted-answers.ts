@@ -1,7 +1,7 @@
 // A receipt for a single message. It counts the answers of the targets, and reports once when all
 // have answered.
 
-import type { AnswerListener, Receipt } from '../queue/receipt.ts'
+import type { AnswerListener, Receipt } from '../../model/queue/receipt.ts'
 import type { Destinations } from '../state/destinations.ts'
 
 export class CountedAnswers implements Receipt {
@@ -9,6 +9,8 @@ export class CountedAnswers implements Receipt {
   refused: boolean
   /** The message is safe on this shard when the log is committed up to this position. */
   logPosition: number
+  /** With this, SplittingDispatcher lets it report only when the log of this shard is committed that far. */
+  awaitsCommit: boolean = false
   private waits: number
   private readonly onAll: (answers: CountedAnswers) => void
   private readonly to: Destinations | undefined
@@ -43,8 +45,8 @@ export class CountedAnswers implements Receipt {
     this.logPosition = position
     this.refused = refused
     if (to !== undefined && reached !== undefined) {
-      for (const target of to.local) if (!target.refused) reached.add(target.id)
-      for (const target of to.late) if (target.answersLater) reached.delete(target.id)
+      for (const target of to.local)
+        if (!target.refused && !target.answersLater) reached.add(target.id)
     }
     if (this.waits === 0) this.onAll(this)
     return 0
@@ -57,7 +59,9 @@ export class CountedAnswers implements Receipt {
       this.answered(0, refused)
     }
     this.waits = parts.length
-    return parts.map((part) => new CountedAnswers(onPart, part, this.reached))
+    const receipts = parts.map((part) => new CountedAnswers(onPart, part, this.reached))
+    for (const receipt of receipts) receipt.awaitsCommit = this.awaitsCommit
+    return receipts
   }
 
   answered(_sequence: number, refused: boolean): void {

@@ -8,25 +8,26 @@
 // loses none. If no queue takes the message, the at-most-once strategy drops it, which is logged and
 // counted, and at-least-once keeps it and tries again.
 
-import { EntryFlag, entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
-import { routingSize } from '../../shared/message/native-part.ts'
-import type { QueueRecord } from '../../shared/topology/records.ts'
-import type { DeathReason } from '../log/delivery-history.ts'
-import { DeathEntry } from '../message/death-entry.ts'
-import { publishFlagsOf } from '../message/publish-flags.ts'
-import type { DeathSink, DyingQueue } from '../queue/death.ts'
-import type { MessageTarget } from '../queue/queue.ts'
-import type { Route } from '../routing/router.ts'
-import { newRoute } from '../routing/router.ts'
+import { backoffMs } from '../../../shared/backoff.ts'
+import { EntryFlag, entryWords, extentsMax, extentWords } from '../../../shared/bus/wire.ts'
+import { routingSize } from '../../../shared/message/native-part.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import type { DeathReason } from '../../model/log/delivery-history.ts'
+import { DeathEntry } from '../../model/message/death-entry.ts'
+import { publishFlagsOf } from '../../model/message/publish-flags.ts'
+import type { DeathSink, DyingQueue } from '../../model/queue/death.ts'
+import type { MessageTarget } from '../../model/queue/queue.ts'
+import type { Route } from '../../model/routing/router.ts'
+import { fromQueue, newRoute } from '../../model/routing/router.ts'
+import type { TimerOwner } from '../../model/time/timer-wheel.ts'
 import type { Attempt } from '../state/copy-limit.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { RouteCache } from '../state/route-cache.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import type { TimerOwner } from '../time/timer-wheel.ts'
 import { CountedAnswers } from './counted-answers.ts'
 import { DeathCycles } from './death-cycles.ts'
 import { DeathList, HeldDeaths } from './death-list.ts'
-import { destinationsOf, needsParts, without } from './destinations.ts'
+import { destinationsOf, historiesIn, needsParts, without } from './destinations.ts'
 import {
   bodyBytesPerStep,
   headerBytesPerStep,
@@ -48,6 +49,8 @@ export const retriesPerTurn = 64
  */
 const retryMs = 1000
 const retryMsMax = 60_000
+/** Dead letters wake the log's thread so often. Once awake, it also looks for records by itself at this interval. */
+const syncEveryMs = 10
 /** The most problems that are remembered as reported, so that each is logged only once. */
 const reportedMax = 1000
 /** The bytes of dead letters that may be on their way between all shards. Each shard may exceed its part by one message. */
@@ -75,6 +78,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
   private due: OpenDeath[] = []
   /** What dead letters may still cost in this turn. */
   private stepsLeft = 0
+  private nextSyncAt = 0
   private timerAt = Number.POSITIVE_INFINITY
   /** Handle of the timer for the next retry; -1 if there is none. */
   private timer: number
@@ -191,6 +195,9 @@ export class DeadLetters implements DeathSink, TimerOwner {
     if (all === undefined) return this.fail(death, open, 'tooCostly')
     const to = this.narrow(death, all, open)
     if (isNowhere(to)) return this.fail(death, open, isNowhere(all) ? 'noRoute' : 'cycle')
+    // A history is no place for a message that must not get lost.
+    if (open !== undefined && to.isOpen && historiesIn(this.state, to) === to)
+      return this.fail(death, open, 'noRoute')
     if (this.state.copyLimit.holdsBackDeadLetter(death.record, death.row, to))
       return this.holdBack(death)
     this.cycles.noteCircle(this.entry.deaths, death.queue.id)
@@ -239,7 +246,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
     const known = this.cache.find(state.topology.version, vhost.id, bytes, 0, keysEnd)
     if (known !== undefined) return known
     facts.look(bytes, exchangeAndKeySize + extraSize, entry.propsSize)
-    state.router.routeOnward(vhost, bytes, 0, exchangeAndKeySize, extraSize, facts, route)
+    state.router.route(vhost, bytes, 0, exchangeAndKeySize, extraSize, facts, route, fromQueue)
     this.stepsLeft -= route.steps
     if (route.isTooCostly) return undefined
     const found = destinationsOf(state, route)
@@ -259,7 +266,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
 
   private send(death: Death, open: OpenDeath | undefined, to: Destinations): boolean {
     const { dispatcher, words } = this
-    const { copier, messages } = this.state
+    const { copier, log, messages } = this.state
     messages.writeEntry(death.row, words, 0)
     const flags = this.flagsOf(death) | (open === undefined ? 0 : EntryFlag.staysIfRefused)
     // The message may need one extent more than before, since its head may have grown into another
@@ -272,10 +279,20 @@ export class DeadLetters implements DeathSink, TimerOwner {
     if (this.starved) return false
     this.stepsLeft -= Math.floor(bodySize / bodyBytesPerStep) + to.local.length * stepsPerCopy
     const receipt = this.receiptFor(death, open, to)
+    log.isAwaited = receipt !== undefined || death.onEnd !== undefined || this.isSyncDue()
     dispatcher.send(to, copier.words, flags, -1, receipt)
+    log.isAwaited = true
     for (const { peer } of to.remote) peer.deadLetterBytes.add(bodySize, peer.lane.ring.total)
     if (receipt === undefined) this.onAnswered(death, open, to.local.some(hasRefused))
     copier.close()
+    return true
+  }
+
+  /** Until a dead letter is synced, a crash leaves its message in the old queue. So many can share one sync. */
+  private isSyncDue(): boolean {
+    const { now } = this.state.clock
+    if (now < this.nextSyncAt) return false
+    this.nextSyncAt = now + syncEveryMs
     return true
   }
 
@@ -289,7 +306,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
       bytes += peer.deadLetterBytes.bytes
     }
     const slabs = Math.floor((2 * bodySize) / arena.slabBytes)
-    return bytes < forwardedBytesMax / shards && slabs <= arena.slabCount - arena.used()
+    return bytes < forwardedBytesMax / shards && slabs <= arena.left()
   }
 
   /** Undefined if no answer has to be awaited, since all targets take the message at once. */
@@ -320,7 +337,8 @@ export class DeadLetters implements DeathSink, TimerOwner {
   /** Handles a message that a target, or every target, does not have: it goes back, is kept, or is dropped. */
   private fail(death: Death, open: OpenDeath | undefined, failure: Failure): Attempt {
     const { onEnd, queue, redirect } = death
-    const hasArrived = open !== undefined && open.reached.size > 0
+    const hasArrived =
+      open?.reached.values().some((id) => !this.state.histories.byId.has(id)) === true
     const isMissed = failure === 'refused' || failure === 'tooCostly'
     // The targets that lacked it at the last attempt are gone.
     if (hasArrived && !isMissed) return this.end(death)
@@ -346,8 +364,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
   }
 
   private keep(open: OpenDeath): void {
-    const waitMs = Math.min(retryMs * 2 ** Math.min(open.tries, 16), retryMsMax)
-    open.tries++
+    const waitMs = backoffMs(retryMs, open.tries++, retryMsMax)
     const { clock, topology } = this.state
     open.dueAt = clock.now + waitMs
     if (this.undelivered.push(open) === 1) this.retriedVersion = topology.version

@@ -1,9 +1,9 @@
 // Detects dead-letter cycles. As in RabbitMQ, a dead letter does not return to a queue in which it
 // has died before, unless a consumer has rejected it since.
 
-import type { QueueRecord } from '../../shared/topology/records.ts'
-import type { PastDeath } from '../message/death-entry.ts'
-import { isDeathCycle } from '../message/death-entry.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import type { PastDeath } from '../../model/message/death-entry.ts'
+import { isDeathCycle } from '../../model/message/death-entry.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { idsOf } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'

@@ -1,7 +1,7 @@
 // Messages that wait to be dead-lettered, in the order in which they have died.
 
-import type { MessageTable } from '../message/message-table.ts'
-import type { DyingQueue } from '../queue/death.ts'
+import type { MessageTable } from '../../model/message/message-table.ts'
+import type { DyingQueue } from '../../model/queue/death.ts'
 import type { Attempt, CopyLimit } from '../state/copy-limit.ts'
 import type { Death } from './open-death.ts'
 

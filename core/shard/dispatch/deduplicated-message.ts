@@ -1,22 +1,19 @@
 // A message whose route leads through deduplicating exchanges, and the target that accepts such
 // messages from their senders.
 
-import { EntryFlag, FirstOutcome } from '../../shared/bus/wire.ts'
-import type { ExchangeRecord } from '../../shared/topology/records.ts'
-import type { MessageTable } from '../message/message-table.ts'
-import type { LateTarget } from '../queue/queue.ts'
-import type { AnswerListener } from '../queue/receipt.ts'
-import type { ExchangeDepths } from '../routing/exchange-depths.ts'
-import type { JudgedMessage } from '../routing/router.ts'
+import { EntryFlag, FirstOutcome } from '../../../shared/bus/wire.ts'
+import type { ExchangeRecord } from '../../../shared/topology/records.ts'
+import type { MessageTable } from '../../model/message/message-table.ts'
+import type { LateTarget } from '../../model/queue/queue.ts'
+import type { AnswerListener } from '../../model/queue/receipt.ts'
+import type { ExchangeDepths } from '../../model/routing/exchange-depths.ts'
+import type { RouteOrigin, RouteRules } from '../../model/routing/router.ts'
 import type { Destinations } from '../state/destinations.ts'
 import type { FirstMessage } from './deduplicating-exchange.ts'
 import type { Asker } from './deduplicating-exchanges.ts'
 
 /** Where a message comes from. */
-export interface Origin {
-  readonly exchange: ExchangeRecord
-  /** True if the exchange has delayed the message, and the delay is over. */
-  readonly isReleased?: boolean
+export interface Origin extends RouteOrigin {
   /**
    * The ids of the targets that have the message; new ones are added. Only senders that keep the
    * message until it has arrived, and try again, need this.
@@ -87,13 +84,13 @@ export class DeduplicatedRoute implements LateTarget {
   }
 }
 
-export class DeduplicatedMessage implements Asker, JudgedMessage {
+export class DeduplicatedMessage implements Asker, RouteRules {
   readonly origin: Origin
   readonly row: number
   readonly flags: number
   /** The number of exchanges that were asked about the message and have not answered yet. */
   questions: number
-  /** Implements JudgedMessage. */
+  /** Implements RouteRules. */
   earlierSteps = 0
   isSent: boolean
   refused: boolean
@@ -103,7 +100,7 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
   logPosition: number
   /** The targets that have the message, if it is kept for a retry. */
   reached: Set<number> | undefined = undefined
-  /** Implements JudgedMessage. */
+  /** Implements RouteRules. */
   furtherStarts: readonly ExchangeRecord[] | undefined = undefined
   /**
    * The ids of exchanges in a cycle that have dropped the message for one that is not safe yet. That one cannot
@@ -159,7 +156,7 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
     this.sequences.push(sequence)
   }
 
-  /** Implements JudgedMessage: whether the exchange has let the message through. */
+  /** Implements RouteRules: whether the exchange has let the message through. */
   judgementOf({ id }: ExchangeRecord): boolean | undefined {
     // A dead letter or a moved message that an exchange has delayed is no new publish.
     if ((this.flags & (EntryFlag.died | EntryFlag.moved)) !== 0) return true
@@ -182,7 +179,7 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
     this.furtherStarts = undefined
   }
 
-  /** Implements JudgedMessage. If exchanges drew again each time, they could lead to new questions for ever. */
+  /** Implements RouteRules. If exchanges drew again each time, they could lead to new questions for ever. */
   randomFor(exchange: ExchangeRecord, draw: () => number): number {
     this.randoms ??= new Map()
     const random = this.randoms.get(exchange) ?? draw()

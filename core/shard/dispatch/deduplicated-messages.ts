@@ -6,15 +6,15 @@
 // A duplicate waits until its exchange knows the outcome of the first message with its id. That
 // outcome waits only for queues and for deeper exchanges, so no two messages can wait for each other.
 
-import { entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
-import type { ExchangeRecord } from '../../shared/topology/records.ts'
-import { ExchangeDepths } from '../routing/exchange-depths.ts'
-import type { Route } from '../routing/router.ts'
-import { newRoute } from '../routing/router.ts'
+import { entryWords, extentsMax, extentWords } from '../../../shared/bus/wire.ts'
+import type { ExchangeRecord } from '../../../shared/topology/records.ts'
+import { ExchangeDepths } from '../../model/routing/exchange-depths.ts'
+import type { Route } from '../../model/routing/router.ts'
+import { newRoute } from '../../model/routing/router.ts'
+import { routeTooCostly } from '../../model/topology/refusals.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { newDestinations } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { routeTooCostly } from '../topology/refusals.ts'
 import { CountedAnswers } from './counted-answers.ts'
 import type { DeduplicatedMessage, MessageEvents, Origin } from './deduplicated-message.ts'
 import { DeduplicatedRoute } from './deduplicated-message.ts'
@@ -259,8 +259,9 @@ export class DeduplicatedMessages implements MessageEvents {
     const extraSize = words[3] as number
     facts.look(bytes, extraAt + extraSize, words[4] as number)
     message.visited.clear()
+    const { vhost } = message.origin.exchange
     const search = (): void => {
-      state.router.routeJudged(message, bytes, at, extraAt, extraSize, facts, route)
+      state.router.route(vhost, bytes, at, extraAt, extraSize, facts, route, message)
       this.stepsLeft -= route.steps - message.earlierSteps
     }
     search()

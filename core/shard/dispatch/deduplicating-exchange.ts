@@ -2,16 +2,16 @@
 // when the first message with it is safe in its queues. Otherwise, after a crash in between, the
 // retry of the publisher would be dropped as a duplicate of a lost message.
 
-import { FirstOutcome } from '../../shared/bus/wire.ts'
-import type { DeduplicationSettings } from '../../shared/queue-settings.ts'
-import type { ExchangeRecord } from '../../shared/topology/records.ts'
-import { isStored } from '../../shared/topology/records.ts'
-import type { JournalContext, JournalOwner } from '../dedup/id-journal.ts'
-import { IdJournal, storesIds } from '../dedup/id-journal.ts'
-import type { SeenId } from '../dedup/id-window.ts'
-import { IdWindow } from '../dedup/id-window.ts'
-import { MessageIdentity } from '../dedup/message-id.ts'
-import type { AnswerListener } from '../queue/receipt.ts'
+import { FirstOutcome } from '../../../shared/bus/wire.ts'
+import type { DeduplicationSettings } from '../../../shared/queue-settings.ts'
+import type { ExchangeRecord } from '../../../shared/topology/records.ts'
+import { isStored } from '../../../shared/topology/records.ts'
+import type { JournalContext, JournalOwner } from '../../model/dedup/id-journal.ts'
+import { IdJournal, storesIds } from '../../model/dedup/id-journal.ts'
+import type { SeenId } from '../../model/dedup/id-window.ts'
+import { IdWindow } from '../../model/dedup/id-window.ts'
+import { MessageIdentity } from '../../model/dedup/message-id.ts'
+import type { AnswerListener } from '../../model/queue/receipt.ts'
 
 /** How many ids an exchange without `x-cache-size` remembers, as in LavinMQ. */
 const defaultSize = 128

@@ -1,10 +1,10 @@
 // Asks deduplicating exchanges whether a message is a duplicate. The ids of an exchange are all on
 // one shard, so other shards have to ask that one.
 
-import { Judged, Record } from '../../shared/bus/wire.ts'
-import { placeQueue } from '../../shared/placement.ts'
-import type { ExchangeRecord } from '../../shared/topology/records.ts'
-import type { AnswerListener } from '../queue/receipt.ts'
+import { Judged, Record } from '../../../shared/bus/wire.ts'
+import { placeQueue } from '../../../shared/placement.ts'
+import type { ExchangeRecord } from '../../../shared/topology/records.ts'
+import type { AnswerListener } from '../../model/queue/receipt.ts'
 import type { PeerLink } from '../state/peer-link.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { FirstMessage, OpenMessage } from './deduplicating-exchange.ts'

@@ -6,11 +6,11 @@
 //
 // A message that an operator has sent before its time is not given up by that: it waits until its time again.
 
-import { EntryFlag, entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
-import type { ExchangeRecord } from '../../shared/topology/records.ts'
-import { isStored } from '../../shared/topology/records.ts'
-import type { DelayedMessages } from '../delay/delayed-messages.ts'
-import { deadLettersRefused } from '../queue/death.ts'
+import { EntryFlag, entryWords, extentsMax, extentWords } from '../../../shared/bus/wire.ts'
+import type { ExchangeRecord } from '../../../shared/topology/records.ts'
+import { isStored } from '../../../shared/topology/records.ts'
+import type { DelayedMessages } from '../../model/delay/delayed-messages.ts'
+import { deadLettersRefused } from '../../model/queue/death.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { idsOf, newDestinations } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'

@@ -2,15 +2,15 @@
 // published to its exchange. The exchange keeps the message, in the log too, until all destinations
 // have it. So a crash may deliver a message twice, but loses none.
 
-import { EntryFlag, entryWords, extentsMax } from '../../shared/bus/wire.ts'
-import type { ExchangeRecord } from '../../shared/topology/records.ts'
-import { isStored } from '../../shared/topology/records.ts'
-import type { DelayContext } from '../delay/delayed-messages.ts'
-import { DelayedMessages } from '../delay/delayed-messages.ts'
-import { EntryCopier } from '../message/entry-copier.ts'
-import { publishFlagsOf } from '../message/publish-flags.ts'
-import type { Route } from '../routing/router.ts'
-import { newRoute } from '../routing/router.ts'
+import { EntryFlag, entryWords, extentsMax } from '../../../shared/bus/wire.ts'
+import type { ExchangeRecord } from '../../../shared/topology/records.ts'
+import { isStored } from '../../../shared/topology/records.ts'
+import type { DelayContext } from '../../model/delay/delayed-messages.ts'
+import { DelayedMessages } from '../../model/delay/delayed-messages.ts'
+import { EntryCopier } from '../../model/message/entry-copier.ts'
+import { publishFlagsOf } from '../../model/message/publish-flags.ts'
+import type { Route } from '../../model/routing/router.ts'
+import { newRoute } from '../../model/routing/router.ts'
 import type { Attempt } from '../state/copy-limit.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { newDestinations } from '../state/destinations.ts'
@@ -219,7 +219,8 @@ export class DelayedReleases {
     const extraSize = words[3] as number
     const extraAt = at + (words[2] as number)
     facts.look(bytes, extraAt + extraSize, words[4] as number)
-    state.router.routeReleased(release.exchange, bytes, at, extraAt, extraSize, facts, route)
+    const { vhost } = release.exchange
+    state.router.route(vhost, bytes, at, extraAt, extraSize, facts, route, { origin: release })
     const to = this.deduplicated.destinationsOf(route, release)
     release.isJudged = route.deduplicatedBy.length > 0
     release.onRouted(to, route.steps)

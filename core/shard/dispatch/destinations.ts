@@ -1,10 +1,12 @@
 // Translates a route, which names queues and exchanges, to targets on this shard and links to other
 // shards.
 
-import { EntryFlag } from '../../shared/bus/wire.ts'
-import type { ExchangeRecord } from '../../shared/topology/records.ts'
-import type { MessageTarget } from '../queue/queue.ts'
-import type { Route } from '../routing/router.ts'
+import { EntryFlag } from '../../../shared/bus/wire.ts'
+import { registryShard } from '../../../shared/placement.ts'
+import type { QueueSettings } from '../../../shared/queue-settings.ts'
+import type { ExchangeRecord } from '../../../shared/topology/records.ts'
+import type { MessageTarget } from '../../model/queue/queue.ts'
+import type { Route } from '../../model/routing/router.ts'
 import type { Destinations, RemoteTarget } from '../state/destinations.ts'
 import { idsOf, newDestinations } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
@@ -16,6 +18,7 @@ interface RoutedQueue {
   /** Undefined for a reply queue. */
   readonly type?: string
   readonly declarer?: string | undefined
+  readonly settings?: QueueSettings
 }
 
 /**
@@ -25,7 +28,21 @@ export function destinationsOf(state: ShardState, route: Route): Destinations {
   const to = newDestinations()
   for (const queue of route.queues) addQueue(state, to, queue)
   for (const exchange of route.delayedBy) addDelaying(state, to, exchange)
+  for (const exchange of route.keptBy) addHistory(state, to, exchange)
   return to
+}
+
+function addHistory(state: ShardState, to: Destinations, { id }: ExchangeRecord): void {
+  const history = state.histories.byId.get(id)
+  if (history === undefined) return
+  to.isOpen = true
+  if (state.shard === registryShard) addLocal(to, history.targetFor(registryShard))
+  else addRemoteQueue(state, to, registryShard, id)
+}
+
+/** Those of `to` that are histories of exchanges, or `to` itself if there are no others. */
+export function historiesIn({ histories }: ShardState, to: Destinations): Destinations {
+  return without(to, (id) => !histories.byId.has(id))
 }
 
 export function addQueue(state: ShardState, to: Destinations, queue: RoutedQueue): void {
@@ -37,6 +54,8 @@ export function addQueue(state: ShardState, to: Destinations, queue: RoutedQueue
 }
 
 function persistsTransient({ replicatesTransient }: ShardState, queue: RoutedQueue): boolean {
+  // A message in the outbox of a migration may be meant for a quorum queue.
+  if (queue.settings?.isVerbatim) return true
   if (queue.type !== 'classic') return queue.type === 'quorum'
   // Subscriptions of gateways have negative ids, and are never stored.
   if (replicatesTransient === 'all') return queue.id > 0

@@ -1,10 +1,10 @@
 // Hands messages to their destinations. All senders use this class: publishers, other shards,
 // dead-lettering, and exchanges that have delayed a message or looked for duplicates.
 
-import { EntryFlag, extentWords } from '../../shared/bus/wire.ts'
-import { stampOf } from '../../shared/clock.ts'
-import type { LateTarget, MessageTarget } from '../queue/queue.ts'
-import type { AnswerListener, Receipt } from '../queue/receipt.ts'
+import { EntryFlag, extentWords } from '../../../shared/bus/wire.ts'
+import { stampOf } from '../../../shared/clock.ts'
+import type { LateTarget, MessageTarget } from '../../model/queue/queue.ts'
+import type { AnswerListener, Receipt } from '../../model/queue/receipt.ts'
 import type { Destinations, RemoteTarget } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { isLogged } from './destinations.ts'
@@ -73,20 +73,22 @@ export class Dispatcher {
     const flags = to.persists ? asked | EntryFlag.persistent : asked
     let kept = row < 0 ? row : this.sameRow(row, flags)
     let position = 0
-    let refused = false
+    let refuser: MessageTarget | undefined
     if (to.durable > 1) this.beginFanOut(flags)
     for (let i = 0; i < local.length; i++) {
       const target = local[i] as MessageTarget
       kept = target.accept(words, at, flags, kept)
       if (target.logPosition > position) position = target.logPosition
-      if (target.refused) refused = true
+      if (target.refused) refuser = target
     }
     if (to.durable > 1) this.endFanOut(flags)
     let sequence = 0
     if (receipt !== undefined) {
-      const { late } = to
+      // A stream answers later only during a migration, so it is not listed in `late`.
+      const late = to.logsAll && local.some(answersLater) ? local.filter(answersLater) : to.late
       const later = late.length === 0 ? 0 : countLater(late)
-      sequence = receipt.placed(remote.length + later, position, refused, to.logsAll)
+      sequence = receipt.placed(remote.length + later, position, refuser !== undefined, to.logsAll)
+      if (refuser !== undefined) receipt.refusedBy?.(sequence, refuser.id)
       if (later > 0) tellLater(late, receipt, sequence)
     }
     if (remote.length === 0) return
@@ -120,7 +122,7 @@ export class Dispatcher {
     const { arena, slabs } = this.state
     const head = (words[at + 2] as number) + (words[at + 3] as number) + (words[at + 4] as number)
     const needed = slabs.slabsFor(head + headGrowth, words[at + 5] as number)
-    this.starved = needed > arena.slabCount - arena.used()
+    this.starved = needed > arena.left()
     return !this.starved
   }
 }
@@ -140,6 +142,10 @@ function forwardAll(
     const listener = receipt === undefined ? undefined : listenerFor(receipt, queues)
     peer.forward(words, at, flags, arrival, queues, listener, sequence)
   }
+}
+
+function answersLater(target: MessageTarget): target is LateTarget {
+  return target.answersLater === true
 }
 
 function countLater(late: readonly LateTarget[]): number {

@@ -7,7 +7,7 @@
 // Large transactions, mass requeues and routes that are costly to find use the same backlogs and the same budget.
 // Questions with large answers wait there too, while consumers need the ring.
 
-import type { ControlOp } from '../../shared/bus/control.ts'
+import type { ControlOp } from '../../../shared/bus/control.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { queuesPerStep } from './fan-out-steps.ts'

@@ -1,7 +1,7 @@
 // Divides the queues of one message into steps, between which other clients are served. A message to 10,000
 // consumers is 50 ms of work for the shard and the gateway together.
 
-import { EntryFlag } from '../../shared/bus/wire.ts'
+import { EntryFlag } from '../../../shared/bus/wire.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { isLogged, withLocal } from './destinations.ts'
 

@@ -9,14 +9,14 @@ import {
   entryWords,
   extentsMax,
   extentWords,
-} from '../../shared/bus/wire.ts'
-import type { FieldTable } from '../../shared/message/value.ts'
-import { textField } from '../../shared/message/value.ts'
-import type { QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
-import { EntryCopier } from '../message/entry-copier.ts'
-import { isTraceCopy, TraceEntry } from '../message/trace-entry.ts'
-import type { Route } from '../routing/router.ts'
-import { newRoute } from '../routing/router.ts'
+} from '../../../shared/bus/wire.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import { textField } from '../../../shared/message/value.ts'
+import type { QueueRecord, VhostRecord } from '../../../shared/topology/records.ts'
+import { EntryCopier } from '../../model/message/entry-copier.ts'
+import { isTraceCopy, TraceEntry } from '../../model/message/trace-entry.ts'
+import type { Route } from '../../model/routing/router.ts'
+import { newRoute } from '../../model/routing/router.ts'
 import type { ShardChannel } from '../state/connections.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { newDestinations } from '../state/destinations.ts'

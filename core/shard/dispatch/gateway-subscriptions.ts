@@ -3,15 +3,16 @@
 // to topic filters. It exists on every shard, so that no message has to be forwarded for it, and is
 // not listed among the declared queues.
 
-import type { ControlOp, RequestId } from '../../shared/bus/control.ts'
-import { wholeGateway } from '../../shared/bus/control.ts'
-import { topicFilterArgument, topicToRoutingKey } from '../../shared/message/native-part.ts'
-import { EMPTY_TABLE, textField } from '../../shared/message/value.ts'
-import { TextMap } from '../../shared/text-map.ts'
-import { plainSettings } from '../../shared/topology/effective-settings.ts'
-import type { BindingRecord, QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
-import { Block, Consumer } from '../queue/consumer.ts'
-import type { MessageQueue } from '../queue/message-queue.ts'
+import type { ControlOp, RequestId } from '../../../shared/bus/control.ts'
+import { wholeGateway } from '../../../shared/bus/control.ts'
+import { topicFilterArgument, topicToRoutingKey } from '../../../shared/message/native-part.ts'
+import { EMPTY_TABLE, textField } from '../../../shared/message/value.ts'
+import { TextMap } from '../../../shared/text-map.ts'
+import { plainSettings } from '../../../shared/topology/effective-settings.ts'
+import type { BindingRecord, QueueRecord, VhostRecord } from '../../../shared/topology/records.ts'
+import { Block, Consumer } from '../../model/queue/consumer.ts'
+import type { MessageQueue } from '../../model/queue/message-queue.ts'
+import { topicFilterOf } from '../../model/routing/key-tables.ts'
 import type { GatewayEnd } from '../state/connections.ts'
 import { ShardChannel, ShardConnection } from '../state/connections.ts'
 import type { QueueFactory } from '../state/queue-factory.ts'
@@ -26,7 +27,7 @@ type SubscriptionOp = Op<
   | 'bindSubscription'
   | 'unbindSubscription'
   | 'subscriptionWritten'
-  | 'subscriptionKeys'
+  | 'subscriptionFilters'
 >
 
 /**
@@ -119,10 +120,10 @@ export class GatewaySubscription {
     this.bindings.delete(key)
   }
 
-  keysAt(exchange: number): string[] {
+  filtersAt(exchange: number): string[] {
     return [...this.bindings.values()]
       .filter(({ source }) => source.id === exchange)
-      .map(({ routingKey }) => routingKey)
+      .flatMap((binding) => topicFilterOf(binding.arguments) ?? [])
   }
 
   destroy(): void {
@@ -158,7 +159,7 @@ export class GatewaySubscriptions {
 
   run(end: GatewayEnd, request: number, op: SubscriptionOp): void {
     if (op.op === 'openSubscription') this.open(end, op)
-    else if (op.op === 'subscriptionKeys') this.listKeys(end, request, op)
+    else if (op.op === 'subscriptionFilters') this.listFilters(end, request, op)
     else if (op.op !== 'subscriptionWritten') this.bind(end, request, op)
     else if (op.subscription === wholeGateway) end.deliveryBudget.remote?.onWritten()
     else this.of(end, op.subscription)?.broadcasts.unwritten.onWritten()
@@ -208,15 +209,15 @@ export class GatewaySubscriptions {
     this.state.reply(end, request, {})
   }
 
-  private listKeys(
+  private listFilters(
     end: GatewayEnd,
-    request: RequestId<'subscriptionKeys'>,
-    op: Op<'subscriptionKeys'>,
+    request: RequestId<'subscriptionFilters'>,
+    op: Op<'subscriptionFilters'>,
   ): void {
     const { version } = this
     const subscriptions = version === op.version ? [] : [...this.byId.values()]
-    const keys = subscriptions.flatMap((subscription) => subscription.keysAt(op.exchange))
-    this.state.reply(end, request, { version, keys })
+    const filters = subscriptions.flatMap((subscription) => subscription.filtersAt(op.exchange))
+    this.state.reply(end, request, { version, filters })
   }
 
   /** Removes the subscriptions of a gateway that has stopped. */
@@ -266,6 +267,7 @@ function recordOf(id: number, vhost: VhostRecord, shard: number): QueueRecord {
     autoDelete: false,
     owner: undefined,
     declarer: undefined,
+    creator: undefined,
     arguments: EMPTY_TABLE,
     policy: undefined,
     operatorPolicy: undefined,

@@ -1,13 +1,18 @@
 // The properties of a message that some exchange types route by. They are decoded only if an
 // exchange asks for them.
 
-import type { BasicProperties } from '../../shared/message/properties.ts'
-import { decodeProperties } from '../../shared/message/properties.ts'
-import type { FieldTable } from '../../shared/message/value.ts'
-import type { MessageFacts } from '../../shared/topology/records.ts'
-import { delayOf } from '../delay/delay-header.ts'
+import type { BasicProperties } from '../../../shared/message/properties.ts'
+import {
+  decodeProperties,
+  PropertyScan,
+  scannedHeaders,
+} from '../../../shared/message/properties.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import type { MessageFacts } from '../../../shared/topology/records.ts'
+import { delayOf } from '../../model/delay/delay-header.ts'
 
 const bytesPerStep = 8
+const unread: FieldTable = []
 
 /** Serves one message after another; `look` selects the message. */
 export class DecodedFacts implements MessageFacts {
@@ -15,6 +20,8 @@ export class DecodedFacts implements MessageFacts {
   private at: number
   private size: number
   private decoded: BasicProperties | undefined
+  private table: FieldTable | undefined = unread
+  private readonly scan: PropertyScan = new PropertyScan()
   private delayMs: number | undefined
 
   constructor() {
@@ -30,6 +37,7 @@ export class DecodedFacts implements MessageFacts {
     this.at = at
     this.size = size
     this.decoded = undefined
+    this.table = unread
     this.delayMs = undefined
   }
 
@@ -38,7 +46,8 @@ export class DecodedFacts implements MessageFacts {
   }
 
   headers(): FieldTable | undefined {
-    return this.properties().headers
+    if (this.table === unread) this.table = this.readHeaders()
+    return this.table
   }
 
   delay(): number {
@@ -51,6 +60,12 @@ export class DecodedFacts implements MessageFacts {
     if (name === 'message_id') return properties.messageId
     if (name === 'correlation_id') return properties.correlationId
     return properties.timestamp === undefined ? undefined : String(properties.timestamp)
+  }
+
+  private readHeaders(): FieldTable | undefined {
+    const { bytes, scan } = this
+    scan.scan(bytes, this.at, this.size)
+    return scan.headersAt < 0 ? undefined : scannedHeaders(scan, bytes)
   }
 
   private properties(): BasicProperties {

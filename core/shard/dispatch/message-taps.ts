@@ -1,7 +1,7 @@
 // Who hears of the messages that pass this shard: the firehose, and the traces of operators. A vhost
 // in which nobody listens has no taps, so that its messages cost nothing more.
 
-import type { TraceEvent, TraceStep } from '../../shared/bus/trace-commands.ts'
+import type { TraceEvent, TraceStep } from '../../../shared/bus/trace-commands.ts'
 import {
   deliverEntryAt,
   EntryFlag,
@@ -9,11 +9,11 @@ import {
   extentsMax,
   extentWords,
   Outcome,
-} from '../../shared/bus/wire.ts'
-import type { ExchangeRecord, QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
-import type { DeathReason } from '../log/delivery-history.ts'
-import type { ConsumerChannel, DeliveryTap } from '../queue/consumer.ts'
-import { newRoute } from '../routing/router.ts'
+} from '../../../shared/bus/wire.ts'
+import type { ExchangeRecord, QueueRecord, VhostRecord } from '../../../shared/topology/records.ts'
+import type { DeathReason } from '../../model/log/delivery-history.ts'
+import type { ConsumerChannel, DeliveryTap } from '../../model/queue/consumer.ts'
+import { newRoute, unhindered } from '../../model/routing/router.ts'
 import type { ShardChannel } from '../state/connections.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { idsOf } from '../state/destinations.ts'
@@ -128,7 +128,7 @@ export class MessageTaps {
     const extraSize = words[e + 3] as number
     const [facts, route] = [new DecodedFacts(), newRoute()]
     facts.look(bytes, extraAt + extraSize, words[e + 4] as number)
-    this.state.router.routeNow(vhost, bytes, at, extraAt, extraSize, facts, route)
+    this.state.router.route(vhost, bytes, at, extraAt, extraSize, facts, route, unhindered)
     return route.queues.filter(({ id }) => id >= 0).map(({ name }) => name)
   }
 

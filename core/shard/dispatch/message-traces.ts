@@ -6,12 +6,12 @@ import type {
   TraceFilter,
   TraceStatus,
   TraceStep,
-} from '../../shared/bus/trace-commands.ts'
-import type { VhostRecord } from '../../shared/topology/records.ts'
-import { traceExchange } from '../message/trace-entry.ts'
-import { TracedEntry } from '../message/traced-entry.ts'
+} from '../../../shared/bus/trace-commands.ts'
+import type { VhostRecord } from '../../../shared/topology/records.ts'
+import { traceExchange } from '../../model/message/trace-entry.ts'
+import { TracedEntry } from '../../model/message/traced-entry.ts'
+import type { TimerOwner } from '../../model/time/timer-wheel.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import type { TimerOwner } from '../time/timer-wheel.ts'
 
 /** The most steps that are kept of one message. */
 const stepsMax = 100

@@ -1,10 +1,10 @@
 // Messages that leave their queue to be dead-lettered or moved, and those that wait for the answers
 // of several targets.
 
-import type { QueueRecord } from '../../shared/topology/records.ts'
-import type { DeathReason } from '../log/delivery-history.ts'
-import type { DeathTarget } from '../message/death-entry.ts'
-import type { DyingQueue } from '../queue/death.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import type { DeathReason } from '../../model/log/delivery-history.ts'
+import type { DeathTarget } from '../../model/message/death-entry.ts'
+import type { DyingQueue } from '../../model/queue/death.ts'
 
 export interface Death {
   readonly queue: DyingQueue

@@ -1,11 +1,11 @@
 // Enforces the limits of publish rates (see state/publish-rates.ts). If a publisher is too fast,
 // its gateway is told to read nothing from the connection for a while.
 
-import type { QueueRecord } from '../../shared/topology/records.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import { limitOf } from '../../model/topology/limits.ts'
 import type { ShardChannel } from '../state/connections.ts'
 import type { RateLimit } from '../state/publish-rates.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { limitOf } from '../topology/limits.ts'
 
 /**
  * A pause is extended by at least this many milliseconds, so that not every message sends an event.

@@ -9,13 +9,14 @@ import {
   extentWords,
   publishEntryAt,
   Record,
-} from '../../shared/bus/wire.ts'
-import { copyWords } from '../../shared/bytes/copy.ts'
-import { matchesAt, viewOf } from '../../shared/bytes/view.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import { channelRefusal, ReplyCode } from '../../shared/errors.ts'
-import { NativePart, routingSize, topicToRoutingKey } from '../../shared/message/native-part.ts'
-import { ProtocolColumn } from '../../shared/statistics/columns.ts'
+} from '../../../shared/bus/wire.ts'
+import { copyWords } from '../../../shared/bytes/copy.ts'
+import { matchesAt, viewOf } from '../../../shared/bytes/view.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { channelRefusal, ReplyCode } from '../../../shared/errors.ts'
+import { furtherKeysOf } from '../../../shared/message/further-keys.ts'
+import { NativePart, routingSize, topicToRoutingKey } from '../../../shared/message/native-part.ts'
+import { ProtocolColumn } from '../../../shared/statistics/columns.ts'
 import {
   checkAccess,
   checkTopicAccess,
@@ -23,12 +24,12 @@ import {
   nodeUser,
   permissionFor,
   topicsDependOnClient,
-} from '../../shared/topology/permissions.ts'
-import type { ExchangeRecord, QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
-import type { Permission } from '../../shared/topology/rights.ts'
-import { furtherKeysOf } from '../message/further-keys.ts'
-import type { Route } from '../routing/router.ts'
-import { newRoute } from '../routing/router.ts'
+} from '../../../shared/topology/permissions.ts'
+import type { ExchangeRecord, QueueRecord, VhostRecord } from '../../../shared/topology/records.ts'
+import type { Permission } from '../../../shared/topology/rights.ts'
+import type { Route } from '../../model/routing/router.ts'
+import { newRoute, unhindered } from '../../model/routing/router.ts'
+import { internalExchange, noExchange, routeTooCostly } from '../../model/topology/refusals.ts'
 import type { GatewayEnd, ShardChannel } from '../state/connections.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { newDestinations } from '../state/destinations.ts'
@@ -37,11 +38,18 @@ import { RouteCache } from '../state/route-cache.ts'
 import { smallBody } from '../state/shard-counters.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { SharedRoutes } from '../state/shared-routes.ts'
-import { internalExchange, noExchange, routeTooCostly } from '../topology/refusals.ts'
 import type { BackendQuestions } from './backend-questions.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
-import { addQueue, destinationsOf, durableHere, partsOf, queuesPerPart } from './destinations.ts'
+import {
+  addQueue,
+  destinationsOf,
+  durableHere,
+  historiesIn,
+  partsOf,
+  queuesPerPart,
+} from './destinations.ts'
 import type { Dispatcher } from './dispatch.ts'
+import { divert } from './diversion.ts'
 import type { FanOutScheduler } from './fan-out-scheduler.ts'
 import {
   copiesPerTurn,
@@ -66,7 +74,7 @@ const routingKeyMax = 255
 /** The size of the longest exchange name and the longest routing key, each written as a shortstr. */
 const keyBytesMax = 512
 const replyPrefix = 'amq.rabbitmq.reply-to.'
-/** No client gets this: the message waits in the backlog until a backend has answered. */
+/** No client gets this: the message waits in the backlog until a backend has answered, or a migration ends. */
 const undecided = channelRefusal('unavailable', 'ACCESS_REFUSED', 'a backend is being asked')
 
 export class Publisher {
@@ -219,6 +227,7 @@ export class Publisher {
       messages.writeEntry(row, this.heldWords, 0)
       this.searchCopies = 0
       const route = this.resolve(channel, this.heldWords, 0)
+      if (route.refusal === undecided) break
       if (this.refusalNow(channel, route, flags) === undefined) {
         const asked = flags | EntryFlag.confirm
         if (!this.dispatchTraced(channel, route, this.heldWords, 0, asked, row)) break
@@ -356,7 +365,11 @@ export class Publisher {
       return this.send(channel, route, here, words, e, flags, row)
     }
     if (!this.isRouted(channel, to, words, e)) {
+      // An exchange keeps its history also while nothing is bound.
+      const kept = to.isOpen ? historiesIn(this.context, to) : undefined
+      if (kept !== undefined && !this.dispatcher.hasRoom(kept, words, e, asked, 0)) return false
       if (!this.giveUp(channel, words, e, asked)) return false
+      if (kept !== undefined) this.dispatcher.send(kept, words, e, asked, row, undefined)
       route.counts.returned++
       return true
     }
@@ -422,7 +435,16 @@ export class Publisher {
     const extraSize = words[e + 3] as number
     this.facts.look(bytes, extraAt + extraSize, words[e + 4] as number)
     const { vhost } = channel.connection
-    this.context.router.routeNow(vhost, bytes, at, extraAt, extraSize, this.facts, this.route)
+    this.context.router.route(
+      vhost,
+      bytes,
+      at,
+      extraAt,
+      extraSize,
+      this.facts,
+      this.route,
+      unhindered,
+    )
     return this.route.queues.length > 0 || this.route.isTooCostly
   }
 
@@ -500,9 +522,10 @@ export class Publisher {
       this.facts.look(bytes, extraAt + extraSize, words[e + 4] as number)
       const { router } = this.context
       router.route(vhost, bytes, at, extraAt, extraSize, this.facts, this.route)
+      const diversion = divert(this.context.topology, channel.connection, this.route, bytes, at)
       const isOpen = this.route.deduplicatedBy.length > 0
       if (isOpen) {
-        router.routeNow(vhost, bytes, at, extraAt, extraSize, this.facts, this.fullRoute)
+        router.route(vhost, bytes, at, extraAt, extraSize, this.facts, this.fullRoute, unhindered)
         this.route.isTooCostly = this.fullRoute.isTooCostly
       }
       const { queues, cacheable, steps } = isOpen ? this.fullRoute : this.route
@@ -510,6 +533,8 @@ export class Publisher {
       this.searchCopies = searchCopies
       if (searchCopies >= wideRouteMin) this.fanOuts.chargeSearch(channel.connection, searchCopies)
       found = this.build(channel, bytes, at, extraAt, extraSize, queues)
+      if (diversion === 'waits') return { ...found, refusal: undecided }
+      if (diversion === 'diverted') found.to.isOpen = true
       if (!this.route.cacheable || !cacheable || this.isPermitted) return found
       if (found.refusal !== undefined && channel.connection.rights !== undefined) return found
       // Another client of the same user may have other permissions.

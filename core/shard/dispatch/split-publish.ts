@@ -2,7 +2,7 @@
 // it. That is done if the rings to the log and to other shards cannot name all of its queues at once, and if
 // other clients would have to wait too long (fan-out-steps.ts).
 
-import type { Receipt } from '../queue/receipt.ts'
+import type { Receipt } from '../../model/queue/receipt.ts'
 import type { Destinations } from '../state/destinations.ts'
 import type { PublishRoute } from '../state/route-cache.ts'
 import type { Dispatcher } from './dispatch.ts'
@@ -25,6 +25,7 @@ export class SplitPublish implements Receipt {
   private position = 0
   private refused = false
   private isFirm = false
+  private refuser = 0
 
   constructor(route: PublishRoute, parts: readonly Destinations[], pace: Pace = atOnce) {
     this.route = route
@@ -53,7 +54,8 @@ export class SplitPublish implements Receipt {
       if (!hasTime && parts.length > 0) return false
     }
     if (this.answers > 0) return false
-    receipt?.placed(0, this.position, this.refused, this.isFirm)
+    const sequence = receipt?.placed(0, this.position, this.refused, this.isFirm) ?? 0
+    if (this.refuser !== 0) receipt?.refusedBy?.(sequence, this.refuser)
     return true
   }
 
@@ -68,5 +70,9 @@ export class SplitPublish implements Receipt {
   answered(_sequence: number, refused: boolean): void {
     this.answers--
     this.refused ||= refused
+  }
+
+  refusedBy(_sequence: number, target: number): void {
+    this.refuser = target
   }
 }

@@ -5,7 +5,7 @@
 // Streams have files of their own, which may reach the disk later than the record by which the sender
 // gives the message up. So the receipt of a message to a stream of this shard waits for the commit.
 
-import { entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
+import { entryWords, extentsMax, extentWords } from '../../../shared/bus/wire.ts'
 import type { Destinations } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { CountedAnswers } from './counted-answers.ts'
@@ -87,7 +87,7 @@ export class SplittingDispatcher {
     row: number,
     receipt: CountedAnswers | undefined,
   ): void {
-    if (to.logsAll && receipt !== undefined) {
+    if (receipt !== undefined && (to.logsAll || receipt.awaitsCommit)) {
       receipt.expectAnswer()
       this.unsynced.push(receipt)
     }

@@ -5,12 +5,12 @@ import type {
   CommandOf,
   ConsumerPage,
   ListedConsumer,
-} from '../../shared/bus/commands.ts'
-import { pack } from '../../shared/bus/control.ts'
-import { connectionRefusal } from '../../shared/errors.ts'
-import type { QueueRecord } from '../../shared/topology/records.ts'
-import { Block, Consumer } from '../queue/consumer.ts'
-import type { Queue } from '../queue/queue.ts'
+} from '../../../shared/bus/commands.ts'
+import { pack } from '../../../shared/bus/control.ts'
+import { connectionRefusal } from '../../../shared/errors.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import { Block, Consumer } from '../../model/queue/consumer.ts'
+import type { Queue } from '../../model/queue/queue.ts'
 import type { ShardChannel } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { PageBudget } from './page-budget.ts'

@@ -7,20 +7,15 @@ import type {
   CommandName,
   CommandOf,
   CommandReplies,
-} from '../../shared/bus/commands.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import { registryShard } from '../../shared/placement.ts'
-import type { ExchangeRecord, QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
-import type { MessageTaps } from '../dispatch/message-taps.ts'
-import type { MessageTraces } from '../dispatch/message-traces.ts'
-import type { Queue } from '../queue/queue.ts'
-import type { Declarations, RegistryAnswer } from '../registry/declarations.ts'
-import type { ShardRequests } from '../state/shard-requests.ts'
-import type { ShardState } from '../state/shard-state.ts'
-import { StreamQueue } from '../stream/stream-queue.ts'
-import { declareIfMissing, deleteIfThere } from '../topology/operator-declarations.ts'
-import { badRequest, noExchange, noQueue, noSuch } from '../topology/refusals.ts'
-import { decides } from '../topology/registry.ts'
+} from '../../../shared/bus/commands.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { registryShard } from '../../../shared/placement.ts'
+import type { ExchangeRecord, QueueRecord, VhostRecord } from '../../../shared/topology/records.ts'
+import type { Queue } from '../../model/queue/queue.ts'
+import { StreamQueue } from '../../model/stream/stream-queue.ts'
+import { requestsFor } from '../../model/topology/operator-declarations.ts'
+import { badRequest, noExchange, noQueue, noSuch } from '../../model/topology/refusals.ts'
+import { decides } from '../../model/topology/registry.ts'
 import type {
   ClientCommandName,
   DeclarationCommandName,
@@ -29,7 +24,12 @@ import type {
   RegistryCommand,
   RegistryCommandName,
   TraceCommandName,
-} from '../topology/registry-op.ts'
+} from '../../model/topology/registry-op.ts'
+import type { MessageTaps } from '../dispatch/message-taps.ts'
+import type { MessageTraces } from '../dispatch/message-traces.ts'
+import type { Declarations, RegistryAnswer } from '../registry/declarations.ts'
+import type { ShardRequests } from '../state/shard-requests.ts'
+import type { ShardState } from '../state/shard-state.ts'
 import { closeConnections, listConsumers, queueConsumers } from './client-commands.ts'
 import {
   cancelDelayed,
@@ -38,25 +38,24 @@ import {
   listDelayed,
   listRetries,
 } from './delay-commands.ts'
+import type { JobContext } from './job-commands.ts'
 import {
   cancelRedrive,
   deleteMessages,
   moveMessages,
   redriveQueue,
   redriveStatus,
+  replayStream,
 } from './job-commands.ts'
 import { purgeMarked } from './marked-purge.ts'
 import { peekQueue, queueStatus } from './queue-commands.ts'
 import { tailQueue } from './queue-tail.ts'
-import type { Redrives } from './redrive.ts'
 import { findFullQueues, listDependants, ownersOf, tryRoute } from './routes/route-commands.ts'
 import { resetOffset, streamOffsets } from './stream-offsets.ts'
 import { peekStream } from './stream-peek.ts'
 import { deleteTrace, joinTraces, listTraces, readTrace, startTrace } from './trace-commands.ts'
 
-export interface CommandContext {
-  readonly state: ShardState
-  readonly redrives: Redrives
+export interface CommandContext extends JobContext {
   readonly taps: MessageTaps
 }
 
@@ -69,15 +68,15 @@ export function runCommand<K extends CommandName>(
   registry: Declarations,
   command: CommandOf<K>,
   done: Done<K>,
+  user?: string,
 ): void {
   const name: K = command.op
   const forShards = shardCommand(name)
   if (forShards !== undefined) {
     askShards(context, peers, forShards, command, done)
-  } else if (name === 'declareMissing' || name === 'deleteDeclared') {
-    const { items } = command as CommandOf<DeclarationCommandName>
-    const requestFor = name === 'declareMissing' ? declareIfMissing : deleteIfThere
-    registry.runAll(items, requestFor, done as Done<DeclarationCommandName>)
+  } else if (Object.hasOwn(requestsFor, name)) {
+    const { items, op } = command as CommandOf<DeclarationCommandName>
+    registry.runAll(items, requestsFor[op], done as Done<DeclarationCommandName>, user)
   } else if (name === 'tryRoute' || name === 'tryDeadLetters') {
     const ask = (question: CommandOf<'findFullQueues'>, answer: Done<'findFullQueues'>): void =>
       runCommand(context, peers, registry, question, answer)
@@ -94,7 +93,7 @@ export function runCommand<K extends CommandName>(
     // A command that is not for the shards belongs to the registry, but the compiler cannot infer
     // that.
     const answer = done as (answer: RegistryAnswer<RegistryCommandName>) => void
-    registry.run(command as RegistryCommand, undefined, answer)
+    registry.run(command as RegistryCommand, undefined, answer, user)
   } else done({ error: badRequest(`there is no command '${name}'`) })
 }
 
@@ -142,11 +141,14 @@ const shardCommands: { readonly [K in CommandName]?: ShardCommand<K> } = {
   deleteMessages: onQueue((context, queue, record, command, done) =>
     done(deleteMessages(context, queue, record, command)),
   ),
-  redriveStatus: onQueue(({ redrives }, _queue, record, _command, done) =>
-    done(redriveStatus(redrives, record)),
+  replayStream: onQueue((context, queue, record, command, done) =>
+    done(replayStream(context, queue, record, command)),
   ),
-  cancelRedrive: onQueue(({ redrives }, _queue, record, _command, done) =>
-    done(cancelRedrive(redrives, record)),
+  redriveStatus: onQueue(({ jobs }, _queue, record, _command, done) =>
+    done(redriveStatus(jobs, record)),
+  ),
+  cancelRedrive: onQueue(({ jobs }, _queue, record, _command, done) =>
+    done(cancelRedrive(jobs, record)),
   ),
   queueConsumers: onQueue((_context, queue, record, command, done) =>
     done(queueConsumers(queue, record, command)),

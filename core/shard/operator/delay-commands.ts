@@ -1,20 +1,21 @@
-// Operators' commands on the delayed messages of an exchange, of which each shard has a part, and on the delayed
-// retries of a queue. The id of a message consists of the name of its part and its position.
+// Operators' commands on the delayed messages of an exchange, of which each shard has a part, and on those
+// of a queue. The id of a message consists of the name of its part and its position.
 
-import type { CommandAnswer, CommandOf } from '../../shared/bus/commands.ts'
-import type { DelayedPage, EarlyResult } from '../../shared/bus/delay-commands.ts'
-import type { ExchangeRecord, QueueRecord } from '../../shared/topology/records.ts'
-import type { DelayedMessages } from '../delay/delayed-messages.ts'
-import { DueHeap } from '../delay/due-heap.ts'
+import type { CommandAnswer, CommandOf } from '../../../shared/bus/commands.ts'
+import type { DelayedPage, EarlyResult } from '../../../shared/bus/delay-commands.ts'
+import type { ExchangeRecord, QueueRecord } from '../../../shared/topology/records.ts'
+import type { DelayedMessages } from '../../model/delay/delayed-messages.ts'
+import type { DuePlace } from '../../model/delay/due-heap.ts'
+import { DueHeap } from '../../model/delay/due-heap.ts'
+import { failedOf } from '../../model/log/delivery-history.ts'
+import { MessageQueue } from '../../model/queue/message-queue.ts'
+import type { Queue } from '../../model/queue/queue.ts'
+import type { RouteRules } from '../../model/routing/router.ts'
+import { newRoute } from '../../model/routing/router.ts'
+import { badRequest, noQueue } from '../../model/topology/refusals.ts'
 import { DecodedFacts } from '../dispatch/message-facts.ts'
-import { failedOf } from '../log/delivery-history.ts'
-import { MessageQueue } from '../queue/message-queue.ts'
-import type { Queue } from '../queue/queue.ts'
-import type { JudgedMessage } from '../routing/router.ts'
-import { newRoute } from '../routing/router.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { badRequest, noQueue } from '../topology/refusals.ts'
-import type { DelaySource } from './delay-pages.ts'
+import type { Candidate, DelaySource } from './delay-pages.ts'
 import { partNameOf, readDelayPage } from './delay-pages.ts'
 
 /** After so long, an operator is told that the message is still held back. */
@@ -49,7 +50,7 @@ export function joinDelayed(one: DelayedPage, other: DelayedPage): DelayedPage {
   return {
     count: one.count + other.count,
     items: [...one.items, ...other.items],
-    stops: [...(one.stops ?? []), ...(other.stops ?? [])],
+    stops: [...one.stops, ...other.stops],
   }
 }
 
@@ -68,10 +69,8 @@ function headingFor(
     const onlyTo = delayed.queueOf(row)
     if (onlyTo !== undefined) return onlyTo === queue.id
     let isByChance = false
-    const message: JudgedMessage = {
+    const rules: RouteRules = {
       origin: { exchange, isReleased: true },
-      furtherStarts: undefined,
-      earlierSteps: 0,
       judgementOf: () => true,
       randomFor: () => {
         isByChance = true
@@ -81,7 +80,7 @@ function headingFor(
     const [slab = 0, at = 0, keysSize = 0, extraSize = 0, propsSize = 0] = words
     const bytes = arena.slab(slab)
     facts.look(bytes, at + keysSize + extraSize, propsSize)
-    router.routeJudged(message, bytes, at, at + keysSize, extraSize, facts, route)
+    router.route(exchange.vhost, bytes, at, at + keysSize, extraSize, facts, route, rules)
     cost.steps += route.steps
     return isByChance || route.queues.includes(queue)
   }
@@ -94,19 +93,21 @@ export function listRetries(
   done: (answer: CommandAnswer<'listRetries'>) => void,
 ): void {
   if (!(queue instanceof MessageQueue)) return done(noMessages)
-  const { history, retries } = queue.messages
-  if (retries === undefined) return done(noMessages)
+  const { history, levels, retries } = queue.messages
+  const { scheduled } = levels
   const heap = new DueHeap()
-  retries.each((row, position, due) => heap.push(due, position, row))
+  retries?.each((row, position, due) => heap.push(due, position, row))
+  const retriesInOrder = (after: DuePlace | undefined): Iterator<Candidate> =>
+    heap.inOrder(after).map((i) => {
+      const row = heap.valueAt(i)
+      const size = state.messages.entrySize(row)
+      return { due: heap.dueAt(i), position: heap.positionAt(i), size, row }
+    })
   const source: DelaySource = {
-    owner: retries,
-    count: heap.size,
-    inOrder: (after) =>
-      heap.inOrder(after).map((i) => {
-        const row = heap.valueAt(i)
-        const size = state.messages.entrySize(row)
-        return { due: heap.dueAt(i), position: heap.positionAt(i), size, row }
-      }),
+    owner: queue,
+    count: queue.delayedCount(),
+    inOrder: (after) => merged(retriesInOrder(after), scheduled?.inOrder(after) ?? []),
+    read: (positions, onRow, onEnd) => scheduled?.readSome(positions, onRow, onEnd),
     writeEntry: (row, words) => {
       state.messages.writeEntry(row, words, 0)
       return true
@@ -114,6 +115,18 @@ export function listRetries(
     factsOf: (_row, position) => ({ deliveryCount: failedOf(history?.get(position) ?? 0) }),
   }
   readDelayPage(state, source, command, done)
+}
+
+/** Both are in the order in which their messages are due. */
+function* merged(one: Iterator<Candidate>, other: Iterable<Candidate>): Generator<Candidate> {
+  let next = one.next()
+  for (const candidate of other) {
+    // Retries have the lower positions, so they go first among equal times.
+    for (; next.done !== true && next.value.due <= candidate.due; next = one.next())
+      yield next.value
+    yield candidate
+  }
+  for (; next.done !== true; next = one.next()) yield next.value
 }
 
 export function cancelDelayed(

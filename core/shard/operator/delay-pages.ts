@@ -5,10 +5,10 @@ import type {
   DelayedMessage,
   DelayedPage,
   DelayListOptions,
-} from '../../shared/bus/delay-commands.ts'
-import { entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
-import type { DuePlace } from '../delay/due-heap.ts'
-import { readContent } from '../message/entry-content.ts'
+} from '../../../shared/bus/delay-commands.ts'
+import { entryWords, extentsMax, extentWords } from '../../../shared/bus/wire.ts'
+import type { DuePlace } from '../../model/delay/due-heap.ts'
+import { readContent } from '../../model/message/entry-content.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { MessageSearch } from './message-search.ts'
 import { PageBudget } from './page-budget.ts'

@@ -1,13 +1,13 @@
 // Purges the messages that waited in a queue when it was marked. Those that have come since stay, so an operator
 // can empty a queue that keeps growing of just what was counted.
 
-import type { CommandAnswer, CommandOf } from '../../shared/bus/commands.ts'
-import { MessageQueue } from '../queue/message-queue.ts'
-import type { Queue } from '../queue/queue.ts'
+import type { CommandAnswer, CommandOf } from '../../../shared/bus/commands.ts'
+import { MessageQueue } from '../../model/queue/message-queue.ts'
+import type { Queue } from '../../model/queue/queue.ts'
+import { badRequest } from '../../model/topology/refusals.ts'
 import type { Span } from '../state/queue-marks.ts'
-import { markOf, readMarkToAct } from '../state/queue-marks.ts'
+import { queueMarkOf, readQueueMarkToAct } from '../state/queue-marks.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { badRequest } from '../topology/refusals.ts'
 import { allMessages } from './message-selection.ts'
 
 /** So many messages are dropped in one turn of the shard, in memory and on disk each. */
@@ -22,13 +22,13 @@ export function purgeMarked(
   if (!(queue instanceof MessageQueue)) {
     return done({ error: badRequest('messages of a stream stay until its retention deletes them') })
   }
-  const mark = readMarkToAct(queue, command.mark)
+  const mark = readQueueMarkToAct(queue, command.mark)
   if ('reason' in mark) return done({ error: mark })
   const answer = (messages: number): void => {
     if (queue.durable) state.commitWaits.addForRemoval(() => done({ messages }))
     else done({ messages })
   }
-  const isAll = markOf(queue, state.random).spans.every(({ from, to }) =>
+  const isAll = queueMarkOf(queue, state.random).spans.every(({ from, to }) =>
     mark.spans.some((span) => span.from <= from && to <= span.to),
   )
   if (isAll) answer(queue.purge())
@@ -59,6 +59,8 @@ function dropInSteps(
         from = stored.position + 1
       }
       for (const position of positions) queue.messages.dropAt(position)
+      const { levels } = queue.messages
+      if (levels.isScheduled(span.from)) dropped += levels.scheduled?.dropBelow(span.to) ?? 0
       queue.readyCountChanged()
       dropped += positions.length
       if (positions.length < droppedPerStep) spans.shift()

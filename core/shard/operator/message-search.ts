@@ -2,11 +2,11 @@
 // ids, and the names and values of headers.
 
 import { StringDecoder } from 'node:string_decoder'
-import { entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
-import { viewOf } from '../../shared/bytes/view.ts'
-import type { FieldTable, FieldValue } from '../../shared/message/value.ts'
-import { readContent } from '../message/entry-content.ts'
-import { EntrySource } from '../message/entry-source.ts'
+import { entryWords, extentsMax, extentWords } from '../../../shared/bus/wire.ts'
+import { viewOf } from '../../../shared/bytes/view.ts'
+import type { FieldTable, FieldValue } from '../../../shared/message/value.ts'
+import { readContent } from '../../model/message/entry-content.ts'
+import { EntrySource } from '../../model/message/entry-source.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { PageBudget } from './page-budget.ts'
 

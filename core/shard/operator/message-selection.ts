@@ -1,10 +1,10 @@
 // Selects the messages of a queue that an operator looks at or that a job works on: all of a mark, or those of
 // them at given positions.
 
-import type { QueueLog } from '../log/log.ts'
-import type { WaitingMessage } from '../queue/browse.ts'
-import { browse } from '../queue/browse.ts'
-import type { MessageQueue } from '../queue/message-queue.ts'
+import type { QueueLog } from '../../model/log/log.ts'
+import type { WaitingMessage } from '../../model/queue/browse.ts'
+import { browse } from '../../model/queue/browse.ts'
+import type { MessageQueue } from '../../model/queue/message-queue.ts'
 import type { Span } from '../state/queue-marks.ts'
 
 export interface StoredMessage {

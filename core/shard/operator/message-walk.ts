@@ -1,10 +1,10 @@
 // Goes through the waiting messages of a queue in the order of delivery: the highest priority first, and within
 // a priority by position. Messages that are on disk only are read in pieces, and stay there.
 
-import { levelOf, levelSpan } from '../log/log.ts'
-import type { WaitingMessage } from '../queue/browse.ts'
-import { DiskScan } from '../queue/disk-scan.ts'
-import type { MessageQueue } from '../queue/message-queue.ts'
+import { levelOf, levelSpan } from '../../model/log/log.ts'
+import type { WaitingMessage } from '../../model/queue/browse.ts'
+import { DiskScan } from '../../model/queue/disk-scan.ts'
+import type { MessageQueue } from '../../model/queue/message-queue.ts'
 import type { Span } from '../state/queue-marks.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { MessageSelection, StoredMessage } from './message-selection.ts'
@@ -54,7 +54,10 @@ export class MessageWalk {
     this.queue = queue
     this.options = options
     this.selection = positions === undefined ? allMessages(queue) : messagesAt(queue, positions)
-    this.later = spans.filter((span) => from === 0 || levelOf(span.to) <= levelOf(from)).reverse()
+    const { levels } = queue.messages
+    this.later = spans
+      .filter((span) => from === 0 || levels.rankAt(span.to) <= levels.rankAt(from))
+      .reverse()
     const first = this.later.pop() ?? { from, to: from }
     const isInFirst = levelOf(first.to) === levelOf(from)
     this.rest = { from: isInFirst ? Math.max(first.from, from) : first.from, to: first.to }

@@ -1,18 +1,25 @@
 // Operators' commands that show a queue and its messages, and change nothing.
 
-import type { CommandAnswer, CommandOf, PeekedMessage } from '../../shared/bus/commands.ts'
-import { EntryFlag, entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
-import type { QueueRecord } from '../../shared/topology/records.ts'
-import { acquiredOf, failedOf } from '../log/delivery-history.ts'
-import { levelOf } from '../log/log.ts'
-import { readContent } from '../message/entry-content.ts'
-import { Consumer } from '../queue/consumer.ts'
-import { MessageQueue } from '../queue/message-queue.ts'
-import type { Queue } from '../queue/queue.ts'
+import type { CommandAnswer, CommandOf, PeekedMessage } from '../../../shared/bus/commands.ts'
+import { EntryFlag, entryWords, extentsMax, extentWords } from '../../../shared/bus/wire.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import { acquiredOf, failedOf } from '../../model/log/delivery-history.ts'
+import { levelOf } from '../../model/log/log.ts'
+import { readContent } from '../../model/message/entry-content.ts'
+import { Consumer } from '../../model/queue/consumer.ts'
+import { MessageQueue } from '../../model/queue/message-queue.ts'
+import type { Queue } from '../../model/queue/queue.ts'
+import { waitingCount } from '../../model/queue/queue.ts'
+import { badRequest } from '../../model/topology/refusals.ts'
 import type { QueueMark, Span } from '../state/queue-marks.ts'
-import { markOf, markText, messageId, readMark, readMarkToAct } from '../state/queue-marks.ts'
+import {
+  markText,
+  messageId,
+  queueMarkOf,
+  readQueueMark,
+  readQueueMarkToAct,
+} from '../state/queue-marks.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { badRequest } from '../topology/refusals.ts'
 import { MessageSearch, searchedPerStep } from './message-search.ts'
 import { MessageWalk } from './message-walk.ts'
 import { PageBudget } from './page-budget.ts'
@@ -31,13 +38,14 @@ export function queueStatus(
   record: QueueRecord,
   { mark }: CommandOf<'queueStatus'>,
 ): CommandAnswer<'queueStatus'> {
-  const earlier = mark === undefined ? undefined : readMarkToAct(queue, mark)
+  const earlier = mark === undefined ? undefined : readQueueMarkToAct(queue, mark)
   if (earlier !== undefined && 'reason' in earlier) return { error: earlier }
   return {
     ...troubleOf(queue, state.clock.now),
-    mark: markText(markOf(queue, state.random)),
+    mark: markText(queueMarkOf(queue, state.random)),
     marked: earlier?.ready,
-    messages: queue.readyCount(),
+    messages: waitingCount(queue),
+    bytes: queue.readyBytes(),
     unacknowledged: queue.unackedCount,
     consumers: queue.consumers.all.size,
     paused: record.paused,
@@ -64,9 +72,11 @@ export function peekQueue(
     return done({ items: unsettled(state, queue, count, bytes, new PageBudget()) })
   }
   const mark =
-    command.mark === undefined ? markOf(queue, state.random) : readMark(queue, command.mark)
+    command.mark === undefined
+      ? queueMarkOf(queue, state.random)
+      : readQueueMark(queue, command.mark)
   if ('reason' in mark) return done({ error: mark })
-  const after = command.after === undefined ? undefined : readMark(queue, command.after)
+  const after = command.after === undefined ? undefined : readQueueMark(queue, command.after)
   if (after !== undefined && 'reason' in after) return done({ error: after })
   const spans = after === undefined ? mark.spans : mark.spans.map((span) => partAfter(after, span))
   const from = numberOf(command.from, 0)

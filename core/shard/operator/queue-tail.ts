@@ -1,14 +1,14 @@
 // The live tail of a queue: copies of the latest messages that have come to it, whether they wait there
 // or go straight to a consumer. A queue has one only while somebody keeps reading it.
 
-import type { CommandAnswer, CommandOf, TailedMessage } from '../../shared/bus/commands.ts'
-import { readContent } from '../message/entry-content.ts'
-import type { ArrivalTap } from '../queue/message-queue.ts'
-import { MessageQueue } from '../queue/message-queue.ts'
-import type { Queue } from '../queue/queue.ts'
+import type { CommandAnswer, CommandOf, TailedMessage } from '../../../shared/bus/commands.ts'
+import { readContent } from '../../model/message/entry-content.ts'
+import type { ArrivalTap } from '../../model/queue/message-queue.ts'
+import { MessageQueue } from '../../model/queue/message-queue.ts'
+import type { Queue } from '../../model/queue/queue.ts'
+import type { TimerOwner } from '../../model/time/timer-wheel.ts'
+import { badRequest } from '../../model/topology/refusals.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import type { TimerOwner } from '../time/timer-wheel.ts'
-import { badRequest } from '../topology/refusals.ts'
 
 /** Nobody can read more, and a busy queue must not become slow for being watched. */
 const copiesPerSecond = 20

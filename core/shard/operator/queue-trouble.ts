@@ -1,8 +1,8 @@
 // What may be wrong with a queue, as far as only its shard knows.
 
-import type { FullConsumer, QueueTrouble } from '../../shared/bus/queue-trouble.ts'
-import { Block } from '../queue/consumer.ts'
-import type { Queue } from '../queue/queue.ts'
+import type { FullConsumer, QueueTrouble } from '../../../shared/bus/queue-trouble.ts'
+import { Block } from '../../model/queue/consumer.ts'
+import type { Queue } from '../../model/queue/queue.ts'
 import type { ShardChannel } from '../state/connections.ts'
 
 /** The reasons to wait that only the client can end. */

@@ -3,17 +3,18 @@
 // skips those that cannot go to their target. A message stays in the queue until its target has it
 // (see dispatch/dead-letters.ts). A job can also delete messages instead of moving them.
 
-import type { RedriveProgress, SkippedMessages } from '../../shared/bus/commands.ts'
-import { fitsShortstr } from '../../shared/bytes/utf8.ts'
-import { decodeHeaders } from '../../shared/message/properties.ts'
-import { fieldOf, textOf } from '../../shared/message/value.ts'
-import type { QueueRecord } from '../../shared/topology/records.ts'
+import type { JobProgress } from '../../../shared/bus/job-progress.ts'
+import { fitsShortstr } from '../../../shared/bytes/utf8.ts'
+import { decodeHeaders } from '../../../shared/message/properties.ts'
+import { fieldOf, textOf } from '../../../shared/message/value.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import type { DeathTarget } from '../../model/message/death-entry.ts'
+import type { MessageQueue } from '../../model/queue/message-queue.ts'
 import type { DeadLetters } from '../dispatch/dead-letters.ts'
 import type { Failure } from '../dispatch/open-death.ts'
-import type { DeathTarget } from '../message/death-entry.ts'
-import type { MessageQueue } from '../queue/message-queue.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import type { TimerOwner } from '../time/timer-wheel.ts'
+import type { ReasonCode } from './job.ts'
+import { Job } from './job.ts'
 import { MessageSearch, searchedPerStep } from './message-search.ts'
 import type { WalkOptions } from './message-walk.ts'
 import { MessageWalk } from './message-walk.ts'
@@ -38,54 +39,12 @@ export interface RedriveOptions extends Pick<WalkOptions, 'spans' | 'positions' 
   readonly keepDeaths: boolean
 }
 
-/** A job moves messages at this interval. */
-const tickMs = 20
-/** The most messages that are moved in one interval, and the most that are on their way. */
+/** The most messages that are moved in one tick, and the most that are on their way. */
 const movesPerTick = 512
 /** The most messages that one scan of the disk looks for. */
 const storedPerScan = 65_536
 
-type SkipReason = SkippedMessages['code']
-
-const skipTexts: Readonly<Record<SkipReason, string>> = {
-  no_destination: 'they never died, or their place is gone or closed to this job',
-  unroutable: 'no route to a queue was found for them',
-  refused: 'a queue that they go to is full, or is being deleted',
-  alarm: 'memory or disk run short',
-}
-
-/** The redrives of a shard. Only the last one of each queue is kept. */
-export class Redrives {
-  private readonly state: ShardState
-  private readonly deadLetters: DeadLetters
-  /** The last redrive of each queue, by queue id. */
-  private readonly last: Map<number, Redrive>
-
-  constructor(state: ShardState, deadLetters: DeadLetters) {
-    this.state = state
-    this.deadLetters = deadLetters
-    this.last = new Map()
-  }
-
-  of({ id }: QueueRecord): Redrive | undefined {
-    return this.last.get(id)
-  }
-
-  start(queue: MessageQueue, record: QueueRecord, options: RedriveOptions): Redrive {
-    const redrive = new Redrive(this.state, this.deadLetters, queue, record, options)
-    this.last.set(record.id, redrive)
-    return redrive
-  }
-
-  /** Ends the redrive of a deleted queue. */
-  forget({ id }: QueueRecord): void {
-    this.last.get(id)?.cancel()
-    this.last.delete(id)
-  }
-}
-
-export class Redrive implements TimerOwner {
-  private readonly state: ShardState
+export class Redrive extends Job {
   private readonly deadLetters: DeadLetters
   private readonly queue: MessageQueue
   private readonly record: QueueRecord
@@ -93,14 +52,6 @@ export class Redrive implements TimerOwner {
   private readonly walk: MessageWalk
   private readonly search: MessageSearch | undefined
   private left: number
-  private moved: number
-  private readonly skipped: Map<SkipReason, number> = new Map()
-  private underWay: number
-  /** How many messages the rate allows to move now. */
-  private allowance: number
-  private lastTick: number
-  private timer: number
-  private isStopped = false
 
   constructor(
     state: ShardState,
@@ -109,7 +60,7 @@ export class Redrive implements TimerOwner {
     record: QueueRecord,
     options: RedriveOptions,
   ) {
-    this.state = state
+    super(state, options.rate)
     this.deadLetters = deadLetters
     this.queue = queue
     this.record = record
@@ -119,73 +70,34 @@ export class Redrive implements TimerOwner {
     this.walk = new MessageWalk(state, queue, { ...options, readAhead })
     this.search = search === undefined ? undefined : new MessageSearch(state, search)
     this.left = count
-    this.moved = 0
-    this.underWay = 0
-    this.allowance = 0
-    this.lastTick = state.clock.now
-    this.timer = state.timers.add(state.clock.now, this, 0)
   }
 
-  progress(): RedriveProgress {
-    const { moved, left, isStopped: stopped, options, walk } = this
-    const running = this.timer >= 0 || this.underWay > 0
-    const reasons = [...this.skipped].map(([code, count]) => ({
-      code,
-      count,
-      text: skipTexts[code],
-    }))
-    const skipped = reasons.reduce((sum, { count }) => sum + count, 0)
-    return {
-      action: actionOf(options),
-      running,
-      stopped,
-      moved,
-      skipped,
-      left,
-      next: walk.place,
-      ...(skipped > 0 && { skippedBecause: reasons }),
-    }
+  protected override place(): Pick<JobProgress, 'action' | 'left' | 'next'> {
+    return { action: actionOf(this.options), left: this.left, next: this.walk.place }
   }
 
-  /** Stops the job. Messages that are on their way still arrive. */
-  cancel(): void {
-    if (this.timer < 0) return
-    this.state.timers.cancel(this.timer)
-    this.timer = -1
-    this.isStopped = true
+  protected override onEnd(): void {
     this.walk.stopReading()
   }
 
-  /** Implements TimerOwner. */
-  onTimer(): number {
-    const { clock, timers } = this.state
-    this.timer = -1
+  protected override tick(): number {
     const { left } = this
-    const done = this.isOver() ? 0 : this.step()
+    const lookedAt = this.isThrough() ? 0 : this.step()
     if (this.left < left && this.options.to === 'nowhere') {
       // The job counts as running as long as a crash could bring the messages back.
       this.underWay++
       this.state.commitWaits.addForRemoval(() => this.underWay--)
     }
-    if (this.isOver() || this.walk.isAtEnd()) this.walk.stopReading()
-    else this.timer = timers.add(clock.now + tickMs, this, 0)
-    return 1 + done
+    if (this.isThrough() || this.walk.isAtEnd()) this.end()
+    return lookedAt
   }
 
-  private isOver(): boolean {
+  private isThrough(): boolean {
     return this.left <= 0 || this.queue.deleted
   }
 
   /** Returns how many messages it has looked at. */
   private step(): number {
-    const { clock } = this.state
-    const { rate } = this.options
-    const passed = clock.now - this.lastTick
-    this.lastTick = clock.now
-    this.allowance =
-      rate === undefined
-        ? movesPerTick
-        : Math.min(this.allowance + (rate * passed) / 1000, Math.max(1, rate))
     const most = Math.min(Math.floor(this.allowance), movesPerTick - this.underWay, this.left)
     if (most <= 0) return 0
     const { search, walk } = this
@@ -216,10 +128,6 @@ export class Redrive implements TimerOwner {
     else this.move(taken, position, target)
   }
 
-  private skip(reason: SkipReason): void {
-    this.skipped.set(reason, (this.skipped.get(reason) ?? 0) + 1)
-  }
-
   private move(row: number, position: number, target: DeathTarget | 'nowhere'): void {
     if (target === 'nowhere') {
       this.queue.messages.completeMove(row, position)
@@ -247,10 +155,7 @@ export class Redrive implements TimerOwner {
     if (to === 'nowhere') return to
     if (typeof to === 'object') return { exchange: '', routingKey: to.queue }
     const { messages, arena } = this.state
-    const at =
-      (messages.at[row] as number) +
-      (messages.exchangeAndKeySize[row] as number) +
-      (messages.extraSize[row] as number)
+    const at = messages.propsAt(row)
     const bytes = arena.slab(messages.slab[row] as number)
     const headers = decodeHeaders(bytes, at, messages.propsSize[row] as number)
     const deaths = fieldOf(headers, 'x-death')
@@ -274,11 +179,11 @@ export class Redrive implements TimerOwner {
   }
 }
 
-function actionOf({ to }: RedriveOptions): NonNullable<RedriveProgress['action']> {
+function actionOf({ to }: RedriveOptions): NonNullable<JobProgress['action']> {
   if (to === 'nowhere') return 'delete'
   return typeof to === 'object' ? 'move' : 'redrive'
 }
 
-function skipReasonOf(failure: Failure): SkipReason {
+function skipReasonOf(failure: Failure): ReasonCode {
   return failure === 'refused' || failure === 'alarm' ? failure : 'unroutable'
 }

@@ -1,14 +1,14 @@
 // Operators' commands on how far the consumers of a stream have come: they are listed, and a stored offset is reset.
 
-import type { CommandAnswer, CommandOf } from '../../shared/bus/commands.ts'
-import type { StoredOffset, StreamReaderFacts } from '../../shared/bus/stream-commands.ts'
-import { fitsShortstr } from '../../shared/bytes/utf8.ts'
-import type { Refusal } from '../../shared/errors.ts'
+import type { CommandAnswer, CommandOf } from '../../../shared/bus/commands.ts'
+import type { StoredOffset, StreamReaderFacts } from '../../../shared/bus/stream-commands.ts'
+import { fitsShortstr } from '../../../shared/bytes/utf8.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import type { StreamQueue } from '../../model/stream/stream-queue.ts'
+import { nameOfStart, startNameOf } from '../../model/stream/stream-reader.ts'
+import { badRequest } from '../../model/topology/refusals.ts'
 import type { ShardChannel } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import type { StreamQueue } from '../stream/stream-queue.ts'
-import { nameOfStart, startNameOf } from '../stream/stream-reader.ts'
-import { badRequest } from '../topology/refusals.ts'
 
 export function streamOffsets(
   stream: StreamQueue,

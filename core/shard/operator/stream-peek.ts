@@ -1,14 +1,14 @@
 // Shows an operator the messages of a stream. They come by a cursor, as they do for a consumer, so the shard waits
 // for no file, and batches are unpacked. One request looks at a bounded number of them, and tells where to go on.
 
-import type { CommandAnswer, CommandOf } from '../../shared/bus/commands.ts'
-import type { StreamMessage } from '../../shared/bus/stream-commands.ts'
-import type { OffsetSpec } from '../../shared/stream/log-cursor.ts'
-import type { CursorOwner, StreamCursor } from '../log/stream-log.ts'
-import { readContent } from '../message/entry-content.ts'
+import type { CommandAnswer, CommandOf } from '../../../shared/bus/commands.ts'
+import type { StreamMessage } from '../../../shared/bus/stream-commands.ts'
+import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
+import type { CursorOwner, StreamCursor } from '../../model/log/stream-log.ts'
+import { readContent } from '../../model/message/entry-content.ts'
+import type { StreamQueue } from '../../model/stream/stream-queue.ts'
+import type { TimerOwner } from '../../model/time/timer-wheel.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import type { StreamQueue } from '../stream/stream-queue.ts'
-import type { TimerOwner } from '../time/timer-wheel.ts'
 import { MessageSearch, searchedPerStep } from './message-search.ts'
 import { PageBudget } from './page-budget.ts'
 

@@ -1,11 +1,11 @@
 // Operators' commands on the traces of messages. Every shard has a part of each trace, so all of them
 // carry the commands out, and the parts are joined.
 
-import type { CommandAnswer, CommandOf, CommandReplies } from '../../shared/bus/commands.ts'
-import type { TracedMessage, TraceEvent, TraceStep } from '../../shared/bus/trace-commands.ts'
-import type { VhostRecord } from '../../shared/topology/records.ts'
+import type { CommandAnswer, CommandOf, CommandReplies } from '../../../shared/bus/commands.ts'
+import type { TracedMessage, TraceEvent, TraceStep } from '../../../shared/bus/trace-commands.ts'
+import type { VhostRecord } from '../../../shared/topology/records.ts'
+import { noTrace } from '../../model/topology/refusals.ts'
 import type { MessageTraces } from '../dispatch/message-traces.ts'
-import { noTrace } from '../topology/refusals.ts'
 
 export function startTrace(
   traces: MessageTraces,

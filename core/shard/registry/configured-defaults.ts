@@ -1,10 +1,15 @@
 // Reads the limits and policies of new virtual hosts, and the patterns of default users. Throws an error if a
 // value is not valid.
 
-import type { Config } from '../../shared/config/schema.ts'
-import { compileAccessPattern, compilePattern } from '../../shared/topology/name-matcher.ts'
-import { checkPolicyValues } from '../../shared/topology/policy-keys.ts'
-import type { LimitDefault, PolicyDefault, VhostDefaults } from '../topology/vhost-defaults.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { compileAccessPattern, compilePattern } from '../../../shared/topology/name-matcher.ts'
+import { checkPolicyValues } from '../../../shared/topology/policy-keys.ts'
+import { applyToNames } from '../../../shared/topology/policy-scope.ts'
+import type {
+  LimitDefault,
+  PolicyDefault,
+  VhostDefaults,
+} from '../../model/topology/vhost-defaults.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -45,6 +50,9 @@ function policyDefault(entry: Config['default_policies.operator'][number]): Poli
   const key = `default_policies.operator.${entry.id}`
   const definition = numbers(key, entry, policyFields)
   matcher(`${key}.queue_pattern`, entry.queue_pattern)
+  const applyTo = applyToNames.find((name) => name === entry.apply_to)
+  if (applyTo === undefined)
+    throw new Error(`${key}.apply_to: expected one of ${applyToNames.join(', ')}`)
   const problem = checkPolicyValues(definition)
   if (problem !== undefined) throw new Error(`${key}: ${problem}`)
   return {
@@ -52,7 +60,7 @@ function policyDefault(entry: Config['default_policies.operator'][number]): Poli
     policy: {
       name: entry.id,
       pattern: entry.queue_pattern,
-      applyTo: 'queues',
+      applyTo,
       priority: 0,
       definition,
     },

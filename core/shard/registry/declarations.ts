@@ -9,28 +9,26 @@
 // equal to that of the shards, and clients get an error. Changes that nobody can refuse, such as
 // the end of a connection, wait until the disk has room.
 
-import type { Answered } from '../../shared/bus/answered.ts'
-import type { DeclarationProgress } from '../../shared/bus/commands.ts'
-import { unpack } from '../../shared/bus/control.ts'
-import type { Declaration } from '../../shared/definitions/declared-topology.ts'
-import { channelRefusal } from '../../shared/errors.ts'
-import type { IdRange, UsedIds } from '../../shared/topology/id-range.ts'
-import type { QueueRecord } from '../../shared/topology/records.ts'
-import type { Topology } from '../../shared/topology/topology.ts'
-import type { TopologyChange } from '../../shared/topology/topology-change.ts'
-import { changesThatMake } from '../../shared/topology/topology-copy.ts'
-import { isGranted } from '../state/queue-seals.ts'
-import type { ShardRequests } from '../state/shard-requests.ts'
-import type { ShardState } from '../state/shard-state.ts'
-import type { ChangesPart } from '../store/metadata/metadata-mail.ts'
-import { collectIdRow, collectNodeRow, collectRows } from '../store/metadata/metadata-rows.ts'
-import type { MetadataStore } from '../store/metadata/metadata-store.ts'
-import { RowBatch } from '../store/metadata/row-batch.ts'
-import type { Decision, DeleteConditions, QueueSeal, QueueStats } from '../topology/decision.ts'
-import { refused } from '../topology/decision.ts'
-import type { OperatorRequest } from '../topology/operator-declarations.ts'
-import { noStats } from '../topology/operator-declarations.ts'
-import type { Registry } from '../topology/registry.ts'
+import type { Answered } from '../../../shared/bus/answered.ts'
+import type { DeclarationProgress } from '../../../shared/bus/commands.ts'
+import { unpack } from '../../../shared/bus/control.ts'
+import type { Declaration } from '../../../shared/definitions/declared-topology.ts'
+import { channelRefusal } from '../../../shared/errors.ts'
+import type { IdRange, UsedIds } from '../../../shared/topology/id-range.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import type { Topology } from '../../../shared/topology/topology.ts'
+import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
+import { changesThatMake } from '../../../shared/topology/topology-copy.ts'
+import type {
+  Decision,
+  DeleteConditions,
+  QueueSeal,
+  QueueStats,
+} from '../../model/topology/decision.ts'
+import { refused } from '../../model/topology/decision.ts'
+import type { RequestFor } from '../../model/topology/operator-declarations.ts'
+import { noStats } from '../../model/topology/operator-declarations.ts'
+import type { Registry } from '../../model/topology/registry.ts'
 import type {
   Actor,
   RegistryCommandName,
@@ -38,7 +36,15 @@ import type {
   RegistryOpName,
   RegistryOpOf,
   RegistryReplies,
-} from '../topology/registry-op.ts'
+} from '../../model/topology/registry-op.ts'
+import type { ChangesPart } from '../../store/metadata/metadata-mail.ts'
+import { collectIdRow, collectNodeRow, collectRows } from '../../store/metadata/metadata-rows.ts'
+import type { MetadataStore } from '../../store/metadata/metadata-store.ts'
+import { RowBatch } from '../../store/metadata/row-batch.ts'
+import { isGranted } from '../state/queue-seals.ts'
+import type { ShardRequests } from '../state/shard-requests.ts'
+import type { ShardState } from '../state/shard-state.ts'
+import { internalUser } from '../state/system-outbox.ts'
 import type { IdRenewalParts } from './id-renewal.ts'
 import { IdRenewal } from './id-renewal.ts'
 import { Trials } from './trials.ts'
@@ -51,7 +57,12 @@ export interface DeclarationsContext extends Pick<IdRenewalParts, 'canSurvey' | 
   readonly state: ShardState
   readonly peers: ShardRequests
   readonly metadata: MetadataStore
-  readonly applyChanges: (changes: readonly TopologyChange[]) => void
+  /** `user` has asked for them. Without one, they are only read from disk. */
+  readonly applyChanges: (changes: readonly TopologyChange[], user?: string) => void
+  /** See HistoryReplays. */
+  readonly beginReplays: (
+    changes: readonly TopologyChange[],
+  ) => ((shard: number) => void) | undefined
   readonly tellStats: (queue: number, seal: QueueSeal | undefined, answer: OnStats) => void
 }
 
@@ -63,6 +74,8 @@ interface Asked {
   readonly again: () => void
   /** Answers that the disk is full. Undefined if the request has to wait for room instead. */
   readonly refuse: (() => void) | undefined
+  /** Who has asked, for the event exchange. */
+  readonly user?: string | undefined
 }
 
 /** A decision that was not answered yet. */
@@ -82,6 +95,7 @@ interface OpenDecision {
 interface OpenList {
   readonly items: readonly Declaration[]
   readonly requestFor: RequestFor
+  readonly user: string | undefined
   readonly done: (answer: Answered<DeclarationProgress>) => void
   /** The first item that was not decided yet. */
   next: number
@@ -90,8 +104,6 @@ interface OpenList {
   readonly dangling: number[]
   hasEnded: boolean
 }
-
-type RequestFor = (topology: Topology, item: Declaration) => OperatorRequest | undefined
 
 /** Items of a list that are decided in one turn, and changes that are applied in one: a millisecond's work. */
 const itemsPerTurn = 8
@@ -150,11 +162,12 @@ export class Declarations {
     op: RegistryOpOf<K>,
     actor: Actor | undefined,
     done: (answer: RegistryAnswer<K>) => void,
+    user: string | undefined = actor?.user,
   ): void {
-    const again = (): void => this.run(op, actor, done)
+    const again = (): void => this.run(op, actor, done, user)
     const refuse = (): void => done({ error: notStored })
-    const mayRefuse = op.op !== 'ownerGone' && op.op !== 'queueGone'
-    this.decide(op, actor, undefined, done, { again, refuse: mayRefuse ? refuse : undefined })
+    const mayRefuse = op.op !== 'ownerGone' && op.op !== 'queueGone' && op.op !== 'queueSorted'
+    this.decide(op, actor, undefined, done, { again, refuse: mayRefuse ? refuse : undefined, user })
   }
 
   /** Deletes the exclusive queues of a connection that was closed, a few in each turn. */
@@ -184,8 +197,18 @@ export class Declarations {
     items: readonly Declaration[],
     requestFor: RequestFor,
     done: (answer: Answered<DeclarationProgress>) => void,
+    user?: string,
   ): void {
-    this.lists.push({ items, requestFor, done, next: 0, changed: 0, dangling: [], hasEnded: false })
+    this.lists.push({
+      items,
+      requestFor,
+      user,
+      done,
+      next: 0,
+      changed: 0,
+      dangling: [],
+      hasEnded: false,
+    })
     if (this.lists.length === 1) this.continueList()
   }
 
@@ -235,6 +258,7 @@ export class Declarations {
     this.enter(changes, answer, {
       again: () => this.runPart(list, from, end),
       refuse: () => this.endList(list, { error: notStored }),
+      user: list.user,
     })
   }
 
@@ -400,7 +424,7 @@ export class Declarations {
       if (isGranted(seal, stats)) this.seals.set(seal, queue.shard)
       // The name may belong to another queue by now, about which these counts say nothing.
       if (!this.topology.queuesById.has(queue.id)) again()
-      else this.decide(op, actor, stats, finish, { again, refuse })
+      else this.decide(op, actor, stats, finish, { ...asked, again, refuse })
     })
   }
 
@@ -490,8 +514,13 @@ export class Declarations {
       onApplied()
       return
     }
-    applyChanges(changes)
-    peers.askAll(state.peers, { peer: 'apply', changes }, onApplied)
+    applyChanges(changes, decision.asked.user ?? internalUser)
+    peers.askAll(
+      state.peers,
+      { peer: 'apply', changes },
+      onApplied,
+      this.context.beginReplays(changes),
+    )
   }
 
   private answer(): void {
@@ -509,9 +538,7 @@ export class Declarations {
       return
     }
     const op = { peer: 'queueStats', queue: queue.id, ...(seal && { seal }) } as const
-    this.context.peers.ask(peer, op, ({ messages = 0, consumers = 0, change }) =>
-      onStats({ messages, consumers, change }),
-    )
+    this.context.peers.ask(peer, op, (stats) => onStats({ messages: 0, consumers: 0, ...stats }))
   }
 }
 

@@ -6,9 +6,9 @@
 //
 // The survey comes a million ids early. What was deleted before it is then long out of all rings and backlogs.
 
-import type { IdRange } from '../../shared/topology/id-range.ts'
-import { longestFreeRange } from '../../shared/topology/id-range.ts'
-import type { Topology } from '../../shared/topology/topology.ts'
+import type { IdRange } from '../../../shared/topology/id-range.ts'
+import { longestFreeRange } from '../../../shared/topology/id-range.ts'
+import type { Topology } from '../../../shared/topology/topology.ts'
 import type { ShardState } from '../state/shard-state.ts'
 
 const surveyAhead: number = 2 ** 20

@@ -5,15 +5,15 @@
 
 import type { MessagePort } from 'node:worker_threads'
 import { receiveMessageOnPort } from 'node:worker_threads'
-import { unpack } from '../../shared/bus/control.ts'
-import type { Answer } from '../../shared/bus/replies.ts'
+import { unpack } from '../../../shared/bus/control.ts'
+import type { Answer } from '../../../shared/bus/replies.ts'
 import type {
   KeyValueRead,
   KeyValueWrite,
   MetadataReport,
   MetadataWrite,
-} from '../store/metadata/metadata-mail.ts'
-import type { KeyValueReadName, MetadataStore } from '../store/metadata/metadata-store.ts'
+} from '../../store/metadata/metadata-mail.ts'
+import type { KeyValueReadName, MetadataStore } from '../../store/metadata/metadata-store.ts'
 
 export type LoadedMetadata = Extract<MetadataReport, { readonly report: 'loaded' }>
 

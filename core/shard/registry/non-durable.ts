@@ -1,8 +1,8 @@
 // A cluster stores queues and exchanges that are not durable too, so that they outlive a change of the leader. A
 // restart has to end them, and so has a start from a backup of the cluster.
 
-import { forAll } from '../../shared/countdown.ts'
-import { nodeUser } from '../../shared/topology/permissions.ts'
+import { forAll } from '../../../shared/countdown.ts'
+import { nodeUser } from '../../../shared/topology/permissions.ts'
 import type { Declarations } from './declarations.ts'
 
 type Deletion = (deleted: () => void) => void

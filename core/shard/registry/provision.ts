@@ -1,12 +1,15 @@
 // Applies the configuration to a node: settings of the registry, default vhosts and default users.
 
-import { isClustered } from '../../shared/config/cluster-settings.ts'
-import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import { scryptAlgorithm, sha256Algorithm } from '../../shared/topology/passwords.ts'
-import type { Topology } from '../../shared/topology/topology.ts'
-import type { RegistrySettings } from '../topology/decision.ts'
-import type { RegistryCommand } from '../topology/registry-op.ts'
+import { randomUUID } from 'node:crypto'
+import { isClustered } from '../../../shared/config/cluster-settings.ts'
+import { loadsDefinitions } from '../../../shared/config/definitions-settings.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { clusterIdParameter } from '../../../shared/topology/cluster-id.ts'
+import { scryptAlgorithm, sha256Algorithm } from '../../../shared/topology/passwords.ts'
+import { eventExchange, systemExchanges } from '../../../shared/topology/system-exchanges.ts'
+import type { Topology } from '../../../shared/topology/topology.ts'
+import type { RegistrySettings } from '../../model/topology/decision.ts'
+import type { RegistryCommand } from '../../model/topology/registry-op.ts'
 import { userPattern, vhostDefaults } from './configured-defaults.ts'
 import type { Declarations } from './declarations.ts'
 
@@ -29,6 +32,9 @@ export function registrySettings(
     hashingAlgorithm: algorithm === scryptAlgorithm ? sha256Algorithm : algorithm,
     passwordRules: config,
     defaultQueueType: config.default_queue_type,
+    relaxesQuorumChecks:
+      config['quorum_queue.property_equivalence.relaxed_checks_on_redeclaration'],
+    disabledTypes: new Map(typeSwitches.filter(([, key]) => !config[key])),
     queueLeaderLocator: config.queue_leader_locator,
     connectionCountMax: finite(config.max_connections),
     queueCountMax: finite(config.cluster_queue_limit),
@@ -37,10 +43,18 @@ export function registrySettings(
     policyStepsPerName: config.policy_steps_per_name,
     parameterCountMax: config['links.max_per_vhost'],
     vhostDefaults: vhostDefaults(config),
+    systemExchanges: systemExchanges(config),
     // RequestHandler answers the declaration of a reply queue before it comes to the registry.
     replyQueueExists: () => false,
   }
 }
+
+const typeSwitches = [
+  ['classic', 'queue_types.classic.enabled'],
+  ['quorum', 'queue_types.quorum.enabled'],
+  ['stream', 'queue_types.stream.enabled'],
+  ['x-local-random', 'exchange_types.local_random.enabled'],
+] as const
 
 /**
  * Creates the first vhosts and users of a new node, unless definitions are imported at the start. At
@@ -57,9 +71,10 @@ export function provision(
 ): void {
   // If definitions are imported, they contain the first user and vhost, and the import is noted.
   const hasOwn = provisioned || loadsDefinitions(config)
-  const ops = hasOwn ? missingOps(config, declarations.topology) : initialOps(config)
+  const { topology } = declarations
+  const ops = hasOwn ? missingOps(config, topology) : initialOps(config)
   // None waits for the one before, so that they are written to disk together.
-  for (const op of [...ops]) {
+  for (const op of [...ops, ...systemOps(config, topology), ...missingId(topology)]) {
     declarations.insist(op, (reply) => {
       if (reply.error === undefined) return
       if (provisioned) onRefused(reply.error.text)
@@ -68,6 +83,12 @@ export function provision(
   }
   if (hasOwn) done()
   else declarations.markProvisioned(done)
+}
+
+function* missingId({ globalParameters }: Topology): Generator<RegistryCommand> {
+  if (globalParameters.has(clusterIdParameter)) return
+  const value = `rabbitmq-cluster-id-${randomUUID()}`
+  yield { op: 'setGlobalParameter', name: clusterIdParameter, value }
 }
 
 function refuseStart(reason: string): never {
@@ -108,6 +129,12 @@ function* missingOps(config: Config, topology: Topology): Generator<RegistryComm
     if (!known) yield addDefaultUser(user)
     yield* defaultPermissions(user, known ? missing : vhosts)
   }
+}
+
+/** As in RabbitMQ, the vhost of the events is created, but not that of the log. */
+function* systemOps(config: Config, topology: Topology): Generator<RegistryCommand> {
+  for (const { vhost, name } of systemExchanges(config))
+    if (name === eventExchange || topology.vhosts.has(vhost)) yield { op: 'addVhost', name: vhost }
 }
 
 function finite(limit: number): number | undefined {

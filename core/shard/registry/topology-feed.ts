@@ -3,8 +3,8 @@
 // gateway was not told of yet. The gateway ignores such a change, since a later part has the
 // current state.
 
-import type { TopologyChange } from '../../shared/topology/topology-change.ts'
-import { changesThatMake } from '../../shared/topology/topology-copy.ts'
+import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
+import { changesThatMake } from '../../../shared/topology/topology-copy.ts'
 import type { GatewayEnd } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
 

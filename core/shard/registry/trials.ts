@@ -1,29 +1,29 @@
 // Tries the commands of an import: the registry decides them on a copy of its topology, which is thrown
 // away afterwards. So an import is checked by the very rules that it will meet, and nothing changes.
 
-import type { OperatorCommand, TrialFinding } from '../../shared/bus/commands.ts'
-import { unpack } from '../../shared/bus/control.ts'
-import type { Declaration } from '../../shared/definitions/declared-topology.ts'
-import { faultsMax } from '../../shared/definitions/faults.ts'
+import type { OperatorCommand, TrialFinding } from '../../../shared/bus/commands.ts'
+import { unpack } from '../../../shared/bus/control.ts'
+import type { Declaration } from '../../../shared/definitions/declared-topology.ts'
+import { faultsMax } from '../../../shared/definitions/faults.ts'
 import {
   declarationLabel,
   referencesOf,
   userLabel,
   vhostLabel,
-} from '../../shared/definitions/labels.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import { plainTextOf } from '../../shared/errors.ts'
-import type { Gradual } from '../../shared/gradual.ts'
-import { noBindingTables } from '../../shared/topology/no-binding-tables.ts'
-import { Topology } from '../../shared/topology/topology.ts'
-import { changesThatMake } from '../../shared/topology/topology-copy.ts'
-import { TopologyMirror } from '../../shared/topology/topology-mirror.ts'
-import { misspeltArguments } from '../topology/misspelt-arguments.ts'
-import { declareIfMissing, deleteIfThere, noStats } from '../topology/operator-declarations.ts'
-import { badRequest } from '../topology/refusals.ts'
-import type { Registry } from '../topology/registry.ts'
-import { decides } from '../topology/registry.ts'
-import type { Actor, RegistryOp } from '../topology/registry-op.ts'
+} from '../../../shared/definitions/labels.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { plainTextOf } from '../../../shared/errors.ts'
+import type { Gradual } from '../../../shared/gradual.ts'
+import { noBindingTables } from '../../../shared/topology/no-binding-tables.ts'
+import { Topology } from '../../../shared/topology/topology.ts'
+import { changesThatMake } from '../../../shared/topology/topology-copy.ts'
+import { TopologyMirror } from '../../../shared/topology/topology-mirror.ts'
+import { misspeltArguments } from '../../model/topology/misspelt-arguments.ts'
+import { noStats, requestsFor } from '../../model/topology/operator-declarations.ts'
+import { badRequest } from '../../model/topology/refusals.ts'
+import type { Registry } from '../../model/topology/registry.ts'
+import { decides } from '../../model/topology/registry.ts'
+import type { Actor, RegistryOp } from '../../model/topology/registry-op.ts'
 
 /** Copies or decisions in one turn: less than a millisecond's work. */
 const itemsPerTurn = 64
@@ -92,7 +92,7 @@ class Trial {
 
   *run(command: OperatorCommand, at: number): Gradual<void> {
     if ('items' in command) {
-      const requestFor = command.op === 'declareMissing' ? declareIfMissing : deleteIfThere
+      const requestFor = requestsFor[command.op]
       for (const [index, item] of command.items.entries()) {
         if ((index + 1) % itemsPerTurn === 0) yield
         const request = requestFor(this.topology, item)
@@ -100,7 +100,7 @@ class Trial {
         const error = this.decide(request.op, request.actor)
         if (error !== undefined)
           this.refuse(at, index, error, declarationLabel(item), referencesOf(recordOf(item)))
-        if (command.op === 'declareMissing') this.doubt(at, index, item)
+        if (command.op !== 'deleteDeclared') this.doubt(at, index, item)
       }
     } else {
       const error = decides(command.op)

@@ -6,21 +6,21 @@ import type {
   RequestId,
   TopicPublish,
   WrittenRow,
-} from '../../shared/bus/control.ts'
-import type { Answer } from '../../shared/bus/replies.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import { channelRefusal } from '../../shared/errors.ts'
-import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
-import { passwordsOf } from '../../shared/topology/passwords.ts'
+} from '../../../shared/bus/control.ts'
+import type { Answer } from '../../../shared/bus/replies.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { channelRefusal } from '../../../shared/errors.ts'
+import { stripLineBreaks } from '../../../shared/topology/line-breaks.ts'
+import { passwordsOf } from '../../../shared/topology/passwords.ts'
 import {
   checkAccess,
   checkTopicAccess,
   hasTopicPermissions,
-} from '../../shared/topology/permissions.ts'
+} from '../../../shared/topology/permissions.ts'
+import { checkBindingAccess } from '../../model/topology/binding-decisions.ts'
+import { closed, noExchange, noSuch } from '../../model/topology/refusals.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { checkBindingAccess } from '../topology/binding-decisions.ts'
-import { closed, noExchange, noSuch } from '../topology/refusals.ts'
 
 type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
 

@@ -1,9 +1,9 @@
 // Answers gateways that want a client id, or ask who has one.
 
-import type { ControlOp, RequestId } from '../../shared/bus/control.ts'
+import type { ControlOp, RequestId } from '../../../shared/bus/control.ts'
+import { closed } from '../../model/topology/refusals.ts'
 import type { GatewayEnd } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { closed } from '../topology/refusals.ts'
 import type { ClientIds } from './client-ids.ts'
 import type { Takeover } from './takeover.ts'
 
@@ -37,6 +37,8 @@ export class ClientIdRequests {
         this.state.refuse(end, request, closed('connection'))
       else if (op.resumed === true) answer(this.clientIds.takeBack(connection, op.name))
       else if (op.ifFree === true) answer(this.clientIds.takeIfFree(connection, op.name))
+      else if (op.ifSameUser === true && this.clientIds.belongsToOther(connection, op.name))
+        answer(false)
       else this.clientIds.take(connection, op.name, answer)
     }
     if (op.resumed === true) take()

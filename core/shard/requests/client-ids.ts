@@ -1,9 +1,9 @@
-// Client ids of MQTT. Only one connection of a vhost can have a given id. If another one asks for
-// it, the gateway of the first is told to close that connection. The id changes its owner when it
-// is closed.
+// Client ids of MQTT, and the containers of AMQP 1.0 that want a sole connection. Only one connection
+// of a vhost can have a given id. If another one asks for it, the gateway of the first is told to
+// close that connection. The id changes its owner when it is closed.
 
-import type { ConnectedClient, ShardEvent } from '../../shared/bus/control.ts'
-import { mapKey } from '../../shared/text-map.ts'
+import type { ConnectedClient, ShardEvent } from '../../../shared/bus/control.ts'
+import { mapKey } from '../../../shared/text-map.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
 import type { RecentClientIds } from './recent-client-ids.ts'
 
@@ -71,6 +71,12 @@ export class ClientIds {
     if (this.queues.has(keyOf(connection.vhost.id, clientId))) return false
     this.take(connection, clientId, () => undefined)
     return true
+  }
+
+  /** Whether another user than that of the connection has the id, or is the last who waits for it. */
+  belongsToOther({ user, vhost }: ShardConnection, clientId: string): boolean {
+    const last = this.queues.get(keyOf(vhost.id, clientId))?.at(-1)
+    return last !== undefined && last.connection.user !== user
   }
 
   /** A connection of a lost gateway keeps its id until its exclusive queues are deleted, but is not open. */

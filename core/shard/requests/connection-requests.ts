@@ -1,20 +1,19 @@
 // Opens and closes connections and channels, with all that belongs to them.
 
-import type { ControlOp } from '../../shared/bus/control.ts'
-import type { Answer } from '../../shared/bus/replies.ts'
-import { Outcome } from '../../shared/bus/wire.ts'
-import { connectionRefusal } from '../../shared/errors.ts'
-import { registryShard } from '../../shared/placement.ts'
-import { NodeColumn, ProtocolColumn } from '../../shared/statistics/columns.ts'
-import { checkAccess, checkVhostAccess } from '../../shared/topology/permissions.ts'
-import type { QueueRecord } from '../../shared/topology/records.ts'
-import type { Consumer } from '../queue/consumer.ts'
-import { Block } from '../queue/consumer.ts'
-import type { Queue } from '../queue/queue.ts'
+import type { ControlOp } from '../../../shared/bus/control.ts'
+import type { Answer } from '../../../shared/bus/replies.ts'
+import { Outcome } from '../../../shared/bus/wire.ts'
+import { connectionRefusal } from '../../../shared/errors.ts'
+import { registryShard } from '../../../shared/placement.ts'
+import { NodeColumn, ProtocolColumn } from '../../../shared/statistics/columns.ts'
+import { checkAccess, checkVhostAccess } from '../../../shared/topology/permissions.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import { Block } from '../../model/queue/consumer.ts'
+import type { Queue } from '../../model/queue/queue.ts'
 import type { GatewayEnd } from '../state/connections.ts'
 import { ShardChannel, ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { removeConsumer } from './queue-requests.ts'
+import { cancelConsumers, removeConsumer } from './consumer-removal.ts'
 import type { RequestParts } from './request-parts.ts'
 import { release, settleAll } from './settlement.ts'
 import { setTokenExpiry } from './token-expiry.ts'
@@ -44,7 +43,9 @@ export function openConnection(
     protocol,
   )
   connection.givenName = op.givenName
-  connection.convertsHeaders = op.convertsHeaders ?? protocol !== 'amqp091'
+  connection.arrival = op.arrival
+  connection.limit = op.limit
+  state.openCounts.underLimit.add(op.limit)
   state.setGrant(connection, op.grant)
   setTokenExpiry(state, connection, op.expiresAt)
   end.connections[op.connection] = connection
@@ -61,11 +62,32 @@ export function openChannel(state: ShardState, end: GatewayEnd, op: Op<'openChan
   if (connection === undefined) return
   const { clock, confirmed } = state
   const channel = new ShardChannel(op.channel, connection, clock, confirmed, op.number)
+  if (connection.protocol === 'amqp10')
+    channel.refusedBy = tellRefuser.bind(undefined, state, channel)
   if (channel.number !== undefined) state.openCounts.userChannels.add(connection.user)
+  channel.limit = op.limit
+  state.openCounts.underLimit.add(op.limit)
   state.counters.onNode(NodeColumn.channelsOpened)
   connection.channels.add(channel)
   end.channels[op.channel] = channel
   if (state.shard === registryShard) state.clients.onChannel('channelOpened', channel)
+}
+
+function tellRefuser(
+  state: ShardState,
+  channel: ShardChannel,
+  sequence: number,
+  target: number,
+): void {
+  const queue = state.topology.queuesById.get(target)
+  if (queue === undefined || channel.closed) return
+  state.event(channel.outlet, {
+    event: 'queueRefused',
+    channel: channel.id,
+    sequence: sequence >>> 0,
+    queue: queue.name,
+    isFull: queue.settings.overflow !== 'drop-head',
+  })
 }
 
 /**
@@ -90,6 +112,7 @@ export function closeChannel(
   streamClients.closePublisher(channel)
   channel.connection.channels.delete(channel)
   if (channel.number !== undefined) state.openCounts.userChannels.remove(channel.connection.user)
+  state.openCounts.underLimit.remove(channel.limit)
   state.counters.onNode(NodeColumn.channelsClosed)
   if (state.shard === registryShard) state.clients.onChannel('channelClosed', channel)
   if (channel.publishes) {
@@ -123,6 +146,7 @@ export function closeConnection(
   if (state.shard === registryShard) state.clients.onConnection('connectionClosed', connection)
   state.openCounts.vhostConnections.remove(connection.vhost.name)
   state.openCounts.userConnections.remove(connection)
+  state.openCounts.underLimit.remove(connection.limit)
   return unused
 }
 
@@ -177,15 +201,6 @@ export function globalPrefetch(end: GatewayEnd, op: Op<'globalPrefetch'>): void 
   channel.tokens = 0
   channel.wanting = false
   release(channel.starved, Block.token)
-}
-
-/** Removes consumers that cannot read their queue any more, and tells their clients. */
-export function cancelConsumers(state: ShardState, consumers: Iterable<Consumer>): void {
-  for (const consumer of [...consumers]) {
-    const end = (consumer.channel as ShardChannel).outlet
-    removeConsumer(state, end, consumer)
-    state.event(end, { event: 'consumerCancelled', consumer: consumer.id })
-  }
 }
 
 /**

@@ -1,13 +1,19 @@
 // Limits how long a consumer may hold a delivery without settling it (`consumer_timeout`). All
 // channels are checked from time to time, more often if the shortest timeout is short. If a
-// delivery is overdue, the gateway is told to close its channel. RabbitMQ up to 4.2 does the same,
-// for all types of queues.
+// delivery is overdue, a quorum queue takes it back, and cancels or pauses the consumer. Where the client
+// could not be told so, and in other queues, the gateway is told to close the channel. As in RabbitMQ 4.3,
+// the configured timeout is for quorum queues only.
 
-import { Consumer } from '../queue/consumer.ts'
-import type { DeliveryHolder } from '../queue/delivery-holder.ts'
+import { Outcome } from '../../../shared/bus/wire.ts'
+import { Block, Consumer } from '../../model/queue/consumer.ts'
+import type { DeliveryHolder } from '../../model/queue/delivery-holder.ts'
+import type { Queue } from '../../model/queue/queue.ts'
+import type { TimerOwner } from '../../model/time/timer-wheel.ts'
 import type { ShardChannel } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import type { TimerOwner } from '../time/timer-wheel.ts'
+import { cancelConsumers } from './consumer-removal.ts'
+import { awaitSettlement, timeOut } from './overdue-deliveries.ts'
+import { settleSlot } from './settlement.ts'
 
 /**
  * How often channels are checked during the shortest timeout. An overdue delivery is found after
@@ -75,13 +81,44 @@ export class DeliveryTimeouts implements TimerOwner {
     const { now } = this.state.clock
     const oldest = unacked.oldestTime()
     if (now - oldest < this.shortestMs) return
-    const { holders } = this.state
+    const overdue = new Map<Consumer, number[]>()
     for (const slot of unacked.slots()) {
       const held = now - (unacked.times[slot] as number)
-      if (held < this.shortestMs) return
-      const ms = this.timeoutOf(holders.get(unacked.holders[slot] as number))
-      if (ms !== 0 && held >= ms) return timeOut(this.state, channel, ms)
+      if (held < this.shortestMs) break
+      const holder = this.state.holders.get(unacked.holders[slot] as number)
+      const ms = this.timeoutOf(holder)
+      if (ms === 0 || held < ms) continue
+      if (!canBeTold(holder)) return timeOut(this.state, channel, ms)
+      overdue.getOrInsert(holder, []).push(unacked.ids[slot] as number)
     }
+    for (const [consumer, deliveries] of overdue) this.takeBack(channel, consumer, deliveries)
+  }
+
+  /** That does not count as a failure of the messages. */
+  private takeBack(channel: ShardChannel, consumer: Consumer, deliveries: number[]): void {
+    const { state } = this
+    const queue = consumer.queue as Queue
+    if ((consumer.blocked & Block.timeout) === 0) this.report(consumer, channel)
+    queue.consumers.block(consumer, Block.timeout)
+    for (const id of deliveries)
+      settleSlot(state, channel, channel.unacked.slotOf(id), Outcome.requeue)
+    // The number of a consumer that has ended may be that of another one by now. None has the number 0.
+    const ids = { channel: channel.id, consumer: consumer.ended ? 0 : consumer.id }
+    state.event(channel.outlet, { event: 'deliveriesReleased', ...ids, deliveries })
+    if (consumer.ended) return
+    if (consumer.onTimeout === 'cancel') cancelConsumers(state, [consumer])
+    else awaitSettlement(channel, consumer, deliveries)
+  }
+
+  private report(consumer: Consumer, { connection }: ShardChannel): void {
+    const record = this.state.topology.queuesById.get((consumer.queue as Queue).id)
+    const text = `a consumer has not acknowledged within ${this.timeoutOf(consumer)} ms, so its messages go back to the queue`
+    this.state.report('warn', text, {
+      vhost: record?.vhost.name,
+      queue: record?.name,
+      consumer: consumer.tag,
+      connection: connection.name,
+    })
   }
 
   private timeoutOf(holder: DeliveryHolder | undefined): number {
@@ -93,13 +130,13 @@ export class DeliveryTimeouts implements TimerOwner {
   /** The timeout for deliveries of this queue; 0 if there is none. */
   private queueMs(queue: number): number {
     const record = this.state.topology.queuesById.get(queue)
-    return record?.settings.consumerTimeoutMs ?? this.presetMs
+    return record?.settings.consumerTimeoutMs ?? (record?.type === 'quorum' ? this.presetMs : 0)
   }
 }
 
-/** Tells the gateway to close the channel, unless it has been told already. */
-export function timeOut(state: ShardState, channel: ShardChannel, timeoutMs: number): void {
-  if (channel.timedOut) return
-  channel.timedOut = true
-  state.event(channel.outlet, { event: 'deliveryTimeout', channel: channel.id, timeoutMs })
+/** A consumer that its client has cancelled cannot be told any more, unless a timeout has come before. */
+function canBeTold(holder: DeliveryHolder | undefined): holder is Consumer {
+  if (!(holder instanceof Consumer) || holder.onTimeout === undefined) return false
+  if ((holder.queue as Queue).settings.type !== 'quorum') return false
+  return !holder.ended || (holder.blocked & Block.timeout) !== 0
 }

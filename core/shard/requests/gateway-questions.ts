@@ -1,8 +1,8 @@
 // What one gateway asks all others: which clients they have. The registry's shard passes the question on,
 // and gives the answers back together, since gateways have no links to each other.
 
-import type { OpOf, RequestId } from '../../shared/bus/control.ts'
-import type { Replies } from '../../shared/bus/replies.ts'
+import type { OpOf, RequestId } from '../../../shared/bus/control.ts'
+import type { Replies } from '../../../shared/bus/replies.ts'
 import type { GatewayEnd } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
 

@@ -1,6 +1,6 @@
-// Gathers the ids that the files of all shards and the key-value store name (see core/registry/id-renewal.ts).
+// Gathers the ids that the files of all shards and the key-value store name (see core/shard/registry/id-renewal.ts).
 
-import { forAll } from '../../shared/countdown.ts'
+import { forAll } from '../../../shared/countdown.ts'
 import type { ShardRequests } from '../state/shard-requests.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { Recovery } from './recovery.ts'

@@ -1,12 +1,13 @@
 // Consumers of the surviving nodes keep their unsettled deliveries when a cluster gets a new leader. That leader has
 // found those messages waiting in their queues, and takes them out again before any consumer is served.
 
-import type { OpOf, RequestId } from '../../shared/bus/control.ts'
-import { readableShare } from '../message/read-slabs.ts'
-import type { Consumer } from '../queue/consumer.ts'
-import { Block } from '../queue/consumer.ts'
-import { MessageQueue } from '../queue/message-queue.ts'
-import type { Queue } from '../queue/queue.ts'
+import type { OpOf, RequestId } from '../../../shared/bus/control.ts'
+import { readableShare } from '../../model/message/read-slabs.ts'
+import type { Consumer } from '../../model/queue/consumer.ts'
+import { Block } from '../../model/queue/consumer.ts'
+import { MessageQueue } from '../../model/queue/message-queue.ts'
+import type { Queue } from '../../model/queue/queue.ts'
+import { recall, takeRecalled } from '../../model/queue/recall.ts'
 import type { GatewayEnd, ShardChannel } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { release } from './settlement.ts'
@@ -67,7 +68,7 @@ export class KeptDeliveries {
     const { arena } = this.state
     // No acknowledgement frees memory before all requests are answered. The last leader may have had more memory, or
     // one copy of a message for many queues.
-    const lacksMemory = arena.used() >= readableShare * arena.slabCount
+    const lacksMemory = arena.used() >= readableShare * arena.usable()
     const ready: Request[] = []
     this.reading = []
     for (const request of reading.filter(({ end }) => !end.lost))
@@ -100,7 +101,10 @@ export class KeptDeliveries {
 
 /** Has those of its messages read that are not. */
 function isInMemory({ end, op }: Request): boolean {
-  const areRead = op.claims.map((claim) => queueOf(end, claim)?.messages.recall(claim.positions))
+  const areRead = op.claims.map((claim) => {
+    const queue = queueOf(end, claim)
+    return queue && recall(queue.messages, claim.positions)
+  })
   return !areRead.includes(false)
 }
 
@@ -118,7 +122,7 @@ function takeOut(requests: readonly Request[]): Recalled {
     }
   }
   return new Map(
-    Array.from(wanted, ([queue, lists]) => [queue, queue.messages.takeRecalled(lists.flat())]),
+    Array.from(wanted, ([queue, lists]) => [queue, takeRecalled(queue.messages, lists.flat())]),
   )
 }
 

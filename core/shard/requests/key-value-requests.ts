@@ -1,11 +1,11 @@
 // Gives gateways access to the key-value store of the metadata thread.
 
-import type { KeyValueOp, OpOf } from '../../shared/bus/control.ts'
-import { pack } from '../../shared/bus/control.ts'
-import type { Answer } from '../../shared/bus/replies.ts'
-import { collectWrite } from '../store/metadata/key-value-changes.ts'
-import type { MetadataStore } from '../store/metadata/metadata-store.ts'
-import { RowBatch } from '../store/metadata/row-batch.ts'
+import type { KeyValueOp, OpOf } from '../../../shared/bus/control.ts'
+import { pack } from '../../../shared/bus/control.ts'
+import type { Answer } from '../../../shared/bus/replies.ts'
+import { collectWrite } from '../../store/metadata/key-value-changes.ts'
+import type { MetadataStore } from '../../store/metadata/metadata-store.ts'
+import { RowBatch } from '../../store/metadata/row-batch.ts'
 
 /** A write that is not on disk yet. */
 interface OpenWrite {

@@ -1,13 +1,13 @@
 // Answers the logins of all gateways. Only the registry's shard gets them.
 
-import type { ControlOp } from '../../shared/bus/control.ts'
-import type { Answer } from '../../shared/bus/replies.ts'
-import { NodeColumn } from '../../shared/statistics/columns.ts'
+import type { ControlOp } from '../../../shared/bus/control.ts'
+import type { Answer } from '../../../shared/bus/replies.ts'
+import { NodeColumn } from '../../../shared/statistics/columns.ts'
 import type { Declarations } from '../registry/declarations.ts'
 import type { ShardState } from '../state/shard-state.ts'
 
 export function logIn(
-  { clock, counters, loginAttempts, loginGuard, topology }: ShardState,
+  { clock, counters, loginAttempts, loginGuard, outbox, topology }: ShardState,
   declarations: Declarations | undefined,
   op: Extract<ControlOp, { op: 'authenticate' }>,
   done: (answer: Answer<'authenticate'>) => void,
@@ -17,6 +17,8 @@ export function logIn(
     loginAttempts.count(op, hasSucceeded)
     counters.onNode(hasSucceeded ? NodeColumn.loginsSucceeded : NodeColumn.loginsFailed)
     if (answer.error?.retryAfterMs !== undefined) counters.onNode(NodeColumn.loginsThrottled)
+    // Every HTTP request is a login.
+    if (op.protocol !== 'http') outbox?.onLogin(op, answer.error)
     done(answer)
   }
   if (op.blocked !== undefined) {

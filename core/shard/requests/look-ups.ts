@@ -1,25 +1,45 @@
 // Answers requests that only read declarations. Every shard has all declarations, but only the
 // shard of a queue knows how many messages and consumers it has.
 
-import type { ControlOp } from '../../shared/bus/control.ts'
-import type { Answer } from '../../shared/bus/replies.ts'
-import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
-import type { BindingRecord, RouteTarget } from '../../shared/topology/records.ts'
-import type { Queue } from '../queue/queue.ts'
+import type { ControlOp } from '../../../shared/bus/control.ts'
+import type { Answer } from '../../../shared/bus/replies.ts'
+import type { QueueUse } from '../../../shared/links/migration.ts'
+import { migrationTag } from '../../../shared/links/migration.ts'
+import { checkAccess, checkAnyAccess } from '../../../shared/topology/permissions.ts'
+import type { BindingRecord, RouteTarget } from '../../../shared/topology/records.ts'
+import { MessageQueue } from '../../model/queue/message-queue.ts'
+import type { Queue } from '../../model/queue/queue.ts'
+import { checkBindingAccess } from '../../model/topology/binding-decisions.ts'
+import { closed, internalExchange, noExchange, noQueue } from '../../model/topology/refusals.ts'
+import { isRoutedThere } from '../dispatch/diversion.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { checkBindingAccess } from '../topology/binding-decisions.ts'
-import { closed, internalExchange, noExchange, noQueue } from '../topology/refusals.ts'
 import { notOnThisShard, tellUnusualPlace } from './misdirected.ts'
 
-export type LookUpName = 'checkTarget' | 'describeQueue' | 'listBindings' | 'queueDemand'
-type LookUp = Extract<ControlOp, { op: LookUpName }>
+const lookUps = [
+  'checkTarget',
+  'describeQueue',
+  'isMigrating',
+  'listBindings',
+  'queueDemand',
+  'queueUses',
+] as const
+type LookUp = Extract<ControlOp, { op: (typeof lookUps)[number] }>
+
+export function isLookUp(op: ControlOp): op is LookUp {
+  return lookUps.some((name) => name === op.op)
+}
 type Op<K extends LookUp['op']> = Extract<LookUp, { op: K }>
 
 export function lookUp(state: ShardState, end: GatewayEnd, request: number, op: LookUp): void {
   if (op.op === 'queueDemand') {
     const demands = op.queues.map((id) => demandOf(state.queues.loaded.get(id)))
     return state.reply<'queueDemand'>(end, request, { demands })
+  }
+  if (op.op === 'queueUses') return state.reply<'queueUses'>(end, request, usesIn(state, op.vhost))
+  if (op.op === 'isMigrating') {
+    const isMigrating = isRoutedThere(state.topology, op.vhost)
+    return state.reply<'isMigrating'>(end, request, { isMigrating })
   }
   const connection = end.connections[op.connection]
   if (connection === undefined) return state.refuse(end, request, closed('connection'))
@@ -87,6 +107,25 @@ function demandOf(queue: Queue | undefined): number {
   const ready = queue?.readyCount() ?? 0
   if (ready > 0) return -ready
   return (queue?.consumers.pickAny()?.priority ?? -1) >= 0 ? 1 : 0
+}
+
+function usesIn({ delayed, queues, topology }: ShardState, vhost: number): Answer<'queueUses'> {
+  const uses: QueueUse[] = []
+  const record = topology.vhostsById.get(vhost)
+  for (const { id } of record?.queues.values() ?? []) {
+    const queue = queues.loaded.get(id)
+    if (!(queue instanceof MessageQueue)) continue
+    const ready = queue.readyCount()
+    const held = queue.unackedCount + queue.delayedCount() + queue.messages.dyingCount
+    const isConsumed = queue.consumers.all.values().some(({ tag }) => tag !== migrationTag)
+    const { gotEmpty } = queue.counts
+    if (isConsumed || ready + held + gotEmpty > 0)
+      uses.push({ id, ready, held, isConsumed, gotEmpty })
+  }
+  let delayedByExchanges = 0
+  for (const { id } of record?.exchanges.values() ?? [])
+    delayedByExchanges += delayed.get(id)?.count() ?? 0
+  return { uses, delayedByExchanges }
 }
 
 /** As in RabbitMQ, a user sees the bindings that it could make. */

@@ -5,11 +5,11 @@
 // The channel's consumers get nothing meanwhile, and a single active consumer stays the active one.
 // Otherwise newer messages would overtake those that are not back in their queue yet.
 
-import type { ControlOp } from '../../shared/bus/control.ts'
-import { isRequeue, Outcome } from '../../shared/bus/wire.ts'
+import type { ControlOp } from '../../../shared/bus/control.ts'
+import { isRequeue, Outcome } from '../../../shared/bus/wire.ts'
+import { Block } from '../../model/queue/consumer.ts'
+import type { Queue } from '../../model/queue/queue.ts'
 import { copiesPerTurn } from '../dispatch/fan-out-scheduler.ts'
-import { Block } from '../queue/consumer.ts'
-import type { Queue } from '../queue/queue.ts'
 import type { GatewayEnd, ShardChannel } from '../state/connections.ts'
 import type { RequestParts } from './request-parts.ts'
 import { release, settleUpTo } from './settlement.ts'

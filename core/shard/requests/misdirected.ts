@@ -1,11 +1,11 @@
 // Tells gateways where a queue is, if its name does not (see shared/bus/queue-places.ts).
 
-import type { Refusal } from '../../shared/errors.ts'
-import { placeQueue } from '../../shared/placement.ts'
-import type { QueueRecord } from '../../shared/topology/records.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { placeQueue } from '../../../shared/placement.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import { noQueue } from '../../model/topology/refusals.ts'
 import type { GatewayEnd } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { noQueue } from '../topology/refusals.ts'
 
 /** The refusal for a queue that is declared, but that this shard does not have. */
 export function notOnThisShard(state: ShardState, end: GatewayEnd, queue: QueueRecord): Refusal {

@@ -1,14 +1,15 @@
 // The permissions that a request may need, so that a backend can be asked before it is carried out.
 // This decides nothing: each request still checks its permissions, and one that is missing here is refused.
 
-import type { AccessQuestion, ControlOp } from '../../shared/bus/control.ts'
-import type { FieldTable } from '../../shared/message/value.ts'
-import { fieldOf, textOf } from '../../shared/message/value.ts'
-import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
-import { ACCESSES, permissionFor } from '../../shared/topology/permissions.ts'
-import type { VhostRecord } from '../../shared/topology/records.ts'
-import type { Access, Permission, ResourceKind } from '../../shared/topology/rights.ts'
-import { forwardedKeys } from '../topology/binding-decisions.ts'
+import type { AccessQuestion, ControlOp } from '../../../shared/bus/control.ts'
+import { alteredArguments } from '../../../shared/bus/queue-alter.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import { fieldOf, textOf } from '../../../shared/message/value.ts'
+import { stripLineBreaks } from '../../../shared/topology/line-breaks.ts'
+import { ACCESSES, permissionFor } from '../../../shared/topology/permissions.ts'
+import type { VhostRecord } from '../../../shared/topology/records.ts'
+import type { Access, Permission, ResourceKind } from '../../../shared/topology/rights.ts'
+import { forwardedKeys } from '../../model/topology/binding-decisions.ts'
 import { partitionsOf } from './stream-clients.ts'
 
 export function neededPermissions(op: ControlOp, vhost: VhostRecord): Permission[] {
@@ -17,6 +18,11 @@ export function neededPermissions(op: ControlOp, vhost: VhostRecord): Permission
       return toDeclare(vhost, 'exchange', op.exchange, op, 'alternate-exchange')
     case 'queueDeclare':
       return toDeclare(vhost, 'queue', op.serverName ?? op.queue, op, 'x-dead-letter-exchange')
+    case 'queueAlter': {
+      const table = alteredArguments(vhost.queues.get(op.queue)?.arguments ?? [], op)
+      const declared = { passive: false, arguments: table }
+      return toDeclare(vhost, 'queue', op.queue, declared, 'x-dead-letter-exchange')
+    }
     case 'exchangeDelete':
       return on('exchange', stripLineBreaks(op.exchange), 'configure')
     case 'queueDelete':
@@ -50,7 +56,7 @@ export function neededPermissions(op: ControlOp, vhost: VhostRecord): Permission
     case 'streamSubscribe':
       return op.resumed ? [] : on('queue', op.stream, 'read')
     case 'publisherSequence':
-      return on('queue', op.stream, 'write')
+      return on('queue', op.stream, 'read', 'write')
     case 'streamStoreOffset':
     case 'streamQueryOffset':
     case 'streamTracking':

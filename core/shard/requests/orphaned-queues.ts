@@ -3,11 +3,11 @@
 //
 //   queue.consumed   vhost id | 0 | name of the queue     its id, in decimal
 
-import type { Replies } from '../../shared/bus/replies.ts'
-import { registryShard } from '../../shared/placement.ts'
-import type { QueueRecord } from '../../shared/topology/records.ts'
-import type { Consumer } from '../queue/consumer.ts'
-import type { Queue } from '../queue/queue.ts'
+import type { Replies } from '../../../shared/bus/replies.ts'
+import { registryShard } from '../../../shared/placement.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import type { Consumer } from '../../model/queue/consumer.ts'
+import type { Queue } from '../../model/queue/queue.ts'
 import type { Declarations } from '../registry/declarations.ts'
 import type { OrphanOp, ShardRequests } from '../state/shard-requests.ts'
 import type { ShardState } from '../state/shard-state.ts'
@@ -43,7 +43,7 @@ export class OrphanedQueues {
     const queue = consumer && this.state.topology.queuesById.get((consumer.queue as Queue).id)
     if (queue === undefined || !endsWithConsumers(queue) || this.noted.has(queue)) return
     this.noted.add(queue)
-    this.askRegistry({ peer: 'queueUnused', consumed: queue.id }, () => undefined)
+    this.askRegistry({ peer: 'queueConsumed', queue: queue.id }, () => undefined)
   }
 
   onDeleted(queue: QueueRecord): void {
@@ -52,16 +52,16 @@ export class OrphanedQueues {
 
   /** After a takeover: deletes the queue if it has had a consumer, and has none now. */
   deleteIfConsumed({ id }: QueueRecord, done: () => void): void {
-    this.askRegistry({ peer: 'queueUnused', orphan: id }, done)
+    this.askRegistry({ peer: 'queueOrphaned', queue: id }, done)
   }
 
   /** Only the registry's shard is asked. */
   onRequest(op: OrphanOp, done: () => void): void {
     const { registry, state } = this
-    const queue = state.topology.queuesById.get('orphan' in op ? op.orphan : op.consumed)
+    const queue = state.topology.queuesById.get(op.queue)
     if (queue === undefined || registry === undefined) return done()
     const id = Buffer.from(String(queue.id))
-    if ('consumed' in op) return this.write(queue, id, done)
+    if (op.peer === 'queueConsumed') return this.write(queue, id, done)
     registry.store.run({ op: 'keyValueGet', table, keys: [keyOf(queue)] }, (reply) => {
       const [value] = (reply as Replies['keyValueGet']).values
       if (!(value instanceof Uint8Array && id.equals(value))) return done()

@@ -1,14 +1,14 @@
 // Every request of a gateway passes here. It is held back if its connection's permissions are with a
 // directory or web service that has to be asked first.
 
-import type { ControlOp } from '../../shared/bus/control.ts'
-import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
-import { permissionFor } from '../../shared/topology/permissions.ts'
-import type { Permission } from '../../shared/topology/rights.ts'
+import type { ControlOp } from '../../../shared/bus/control.ts'
+import { stripLineBreaks } from '../../../shared/topology/line-breaks.ts'
+import { permissionFor } from '../../../shared/topology/permissions.ts'
+import type { Permission } from '../../../shared/topology/rights.ts'
+import { generatedName, namePrefixOf } from '../../model/topology/names.ts'
+import { closed } from '../../model/topology/refusals.ts'
 import { senderOf } from '../dispatch/fan-out-scheduler.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
-import { generatedName } from '../topology/names.ts'
-import { closed } from '../topology/refusals.ts'
 import { consumedQueues } from './connection-requests.ts'
 import { neededPermissions } from './needed-permissions.ts'
 import type { RequestParts } from './request-parts.ts'
@@ -54,7 +54,7 @@ export class PermissionGate {
   /** A backend can be asked about a server-named queue only if the name is known. */
   private withQueueName(op: ControlOp): ControlOp {
     if (op.op !== 'queueDeclare' || op.passive || stripLineBreaks(op.queue) !== '') return op
-    return { serverName: generatedName('amq.gen', this.randomBytes), ...op }
+    return { serverName: generatedName(namePrefixOf(op.arguments), this.randomBytes), ...op }
   }
 
   /** The permissions on which the connection's consumers and stream publishers depend. */

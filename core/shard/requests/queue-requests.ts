@@ -1,27 +1,27 @@
 // Handles requests about queues that this shard owns: consume, cancel, get and purge.
 
-import type { ControlOp, RequestId } from '../../shared/bus/control.ts'
-import type { Replies } from '../../shared/bus/replies.ts'
-import { deliverEntryAt, EntryFlag, entryWords, Record } from '../../shared/bus/wire.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import { channelRefusal, resourceText } from '../../shared/errors.ts'
-import type { FieldTable } from '../../shared/message/value.ts'
-import { fieldOf, fieldTypeName, integerOf } from '../../shared/message/value.ts'
-import { checkAccess } from '../../shared/topology/permissions.ts'
-import type { QueueRecord } from '../../shared/topology/records.ts'
-import { Block, Consumer } from '../queue/consumer.ts'
-import type { DeliveryHolder } from '../queue/delivery-holder.ts'
-import type { Queue } from '../queue/queue.ts'
-import type { GatewayEnd, ShardChannel, ShardConnection } from '../state/connections.ts'
-import type { ShardState } from '../state/shard-state.ts'
-import { StreamQueue } from '../stream/stream-queue.ts'
+import type { ControlOp, RequestId } from '../../../shared/bus/control.ts'
+import type { Replies } from '../../../shared/bus/replies.ts'
+import { deliverEntryAt, EntryFlag, entryWords, Record } from '../../../shared/bus/wire.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { channelRefusal, resourceText } from '../../../shared/errors.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import { fieldOf, fieldTypeName, integerOf } from '../../../shared/message/value.ts'
+import { checkAccess } from '../../../shared/topology/permissions.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import { Block, Consumer } from '../../model/queue/consumer.ts'
+import type { DeliveryHolder } from '../../model/queue/delivery-holder.ts'
+import type { Queue } from '../../model/queue/queue.ts'
+import { StreamQueue } from '../../model/stream/stream-queue.ts'
 import {
   checkExclusive,
   closed,
   noQueue,
   notSupported,
   preconditionFailed,
-} from '../topology/refusals.ts'
+} from '../../model/topology/refusals.ts'
+import type { GatewayEnd, ShardChannel, ShardConnection } from '../state/connections.ts'
+import type { ShardState } from '../state/shard-state.ts'
 import { notOnThisShard } from './misdirected.ts'
 import type { RequestParts } from './request-parts.ts'
 import { transfer } from './settlement.ts'
@@ -155,6 +155,7 @@ export function consume(
     prefetch: quorum && op.prefetch === 0 && op.credited !== true ? quorumPrefetch : op.prefetch,
     priority: priority as number,
     timeoutMs: timeoutOf(op.arguments),
+    onTimeout: op.onTimeout,
     credited: op.credited === true,
     positions: op.positions === true || reply.hasOffsets === true || reply.queueId !== undefined,
     arguments: op.arguments,
@@ -237,26 +238,6 @@ function checkExclusiveUse({ record, queue }: OwnQueue, exclusive: boolean): Ref
 function inExclusiveUse({ name, vhost }: QueueRecord): Refusal {
   const resource = resourceText('queue', name, vhost.name)
   return channelRefusal('exclusiveUse', 'ACCESS_REFUSED', `${resource} in exclusive use`)
-}
-
-/**
- * Removes a consumer. Its unsettled deliveries stay with the channel. Returns the queue if it has
- * to be deleted now (`auto-delete`).
- */
-export function removeConsumer(
-  state: ShardState,
-  end: GatewayEnd,
-  consumer: Consumer,
-): QueueRecord | undefined {
-  const queue = consumer.queue as Queue
-  end.consumers[consumer.id] = undefined
-  end.channels[consumer.channel.id]?.consumers.delete(consumer)
-  queue.removeConsumer(consumer)
-  if (consumer.unacked === 0) state.holders.remove(consumer.slot)
-  const record = state.topology.queuesById.get(queue.id)
-  if (record !== undefined) state.clients.onConsumer('consumerRemoved', consumer, record.name)
-  if (queue.deleted || queue.consumers.all.size > 0) return undefined
-  return record?.autoDelete === true ? record : undefined
 }
 
 /**

@@ -1,10 +1,11 @@
 // Tells the registry the counts of a queue, and seals it for a deletion that depends on them.
 
+import { waitingCount } from '../../model/queue/queue.ts'
+import { StreamQueue } from '../../model/stream/stream-queue.ts'
+import type { QueueSeal, QueueStats } from '../../model/topology/decision.ts'
 import { deletionRefusal } from '../state/queue-marks.ts'
 import { isGranted } from '../state/queue-seals.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { StreamQueue } from '../stream/stream-queue.ts'
-import type { QueueSeal, QueueStats } from '../topology/decision.ts'
 import type { Takeover } from './takeover.ts'
 
 export function tellStats(
@@ -33,6 +34,8 @@ function statsOf({ queues }: ShardState, { movedConsumers }: Takeover, id: numbe
   if (queue === undefined) return { messages: 0, consumers: 0 }
   queue.used()
   // A stream counts only what is committed, but its first messages may be on their way to the disk.
-  const messages = queue.readyCount() || (queue instanceof StreamQueue ? queue.counts.published : 0)
-  return { messages, consumers: queue.consumers.all.size + (movedConsumers.get(id) ?? 0) }
+  const messages =
+    waitingCount(queue) || (queue instanceof StreamQueue ? queue.counts.published : 0)
+  const consumers = queue.consumers.all.size + (movedConsumers.get(id) ?? 0)
+  return { messages, delayed: queue.delayedCount(), consumers }
 }

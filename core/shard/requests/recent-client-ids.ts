@@ -2,7 +2,7 @@
 // used their sessions through other nodes meanwhile. Such a connection must not go on even if its client id is free
 // again, since it would publish once more what was waiting in its socket.
 
-import { hashText, mixHash } from '../../shared/placement.ts'
+import { hashText, mixHash } from '../../../shared/placement.ts'
 
 /** Ids that share a slot cannot be told apart, which at worst makes a client connect again. */
 const slotCount = 2 ** 18

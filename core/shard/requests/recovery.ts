@@ -1,7 +1,7 @@
 // A shard reads its messages from disk once, when it knows all that is declared. It would drop those of unknown queues.
 
-import { readableShare } from '../message/read-slabs.ts'
-import type { ShardStorage } from '../state/storage.ts'
+import type { ShardStorage } from '../../model/log/storage.ts'
+import { readableShare } from '../../model/message/read-slabs.ts'
 import type { RequestParts } from './request-parts.ts'
 
 export class Recovery {
@@ -28,7 +28,7 @@ export class Recovery {
       load: (id, isForgotten) => {
         const exchange = exchanges.get(id)
         if (exchange === undefined) queues.load(id)
-        // Earlier builds have left such exchanges out of their checkpoints.
+        // Release 7094209 has left such exchanges out of their checkpoints.
         else if (!isForgotten) delayed.open(exchange)
       },
     })
@@ -47,7 +47,7 @@ export class Recovery {
   get holdsMessages(): boolean {
     if (!this.hasBegun || this.waiting === undefined) return false
     const { arena } = this.parts.state
-    return arena.used() < readableShare * arena.slabCount
+    return arena.used() < readableShare * arena.usable()
   }
 
   /** Calls back with the ids that the files of the shard name, or with undefined if those cannot be read. */

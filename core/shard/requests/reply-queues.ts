@@ -2,12 +2,12 @@
 // name of the queue contains its shard and id, so that a reply finds it from any shard without a
 // table.
 
-import type { QueueSettings } from '../../shared/queue-settings.ts'
-import { plainSettings } from '../../shared/topology/effective-settings.ts'
-import type { QueueEnd } from '../queue/delivery-holder.ts'
-import { MessageQueue } from '../queue/message-queue.ts'
-import type { Queue } from '../queue/queue.ts'
-import type { QueueContext } from '../queue/queue-context.ts'
+import type { QueueSettings } from '../../../shared/queue-settings.ts'
+import { plainSettings } from '../../../shared/topology/effective-settings.ts'
+import type { QueueEnd } from '../../model/queue/delivery-holder.ts'
+import { MessageQueue } from '../../model/queue/message-queue.ts'
+import type { Queue } from '../../model/queue/queue.ts'
+import type { QueueContext } from '../../model/queue/queue-context.ts'
 import type { ShardChannel } from '../state/connections.ts'
 import { replyIdMin } from '../state/queue-table.ts'
 

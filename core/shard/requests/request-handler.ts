@@ -1,19 +1,23 @@
 // Receives the control requests of gateways and other shards, passes each to its handler, and
 // completes those that have to wait.
 
-import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
-import type { ControlOp, KeyValueOp, RequestId } from '../../shared/bus/control.ts'
-import { pack, unpack } from '../../shared/bus/control.ts'
-import type { Answer, RequestName } from '../../shared/bus/replies.ts'
-import { Record } from '../../shared/bus/wire.ts'
-import { forAll } from '../../shared/countdown.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import { NodeColumn } from '../../shared/statistics/columns.ts'
-import { noBindingTables } from '../../shared/topology/no-binding-tables.ts'
-import type { QueueRecord } from '../../shared/topology/records.ts'
-import { Topology } from '../../shared/topology/topology.ts'
-import { catchUp, describeTopology, summarize } from '../../shared/topology/topology-catch-up.ts'
-import type { TopologyChange } from '../../shared/topology/topology-change.ts'
+import type { CommandAnswer, CommandName, CommandOf } from '../../../shared/bus/commands.ts'
+import type { ControlOp, KeyValueOp, RequestId } from '../../../shared/bus/control.ts'
+import { pack, unpack } from '../../../shared/bus/control.ts'
+import type { Answer, RequestName } from '../../../shared/bus/replies.ts'
+import { Record } from '../../../shared/bus/wire.ts'
+import { forAll } from '../../../shared/countdown.ts'
+import { noBindingTables } from '../../../shared/topology/no-binding-tables.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import { Topology } from '../../../shared/topology/topology.ts'
+import { catchUp, describeTopology, summarize } from '../../../shared/topology/topology-catch-up.ts'
+import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
+import type { ShardStorage } from '../../model/log/storage.ts'
+import type { RegistrySettings } from '../../model/topology/decision.ts'
+import { preconditionFailed } from '../../model/topology/refusals.ts'
+import { Registry } from '../../model/topology/registry.ts'
+import type { RegistryOpName, RegistryOpOf } from '../../model/topology/registry-op.ts'
+import type { MetadataStore } from '../../store/metadata/metadata-store.ts'
 import type { Publisher } from '../dispatch/publisher.ts'
 import { runCommand, runHere } from '../operator/commands.ts'
 import type { RegistryAnswer } from '../registry/declarations.ts'
@@ -24,12 +28,6 @@ import type { PeerLink } from '../state/peer-link.ts'
 import type { PeerOp, PeerReply, QueueUnused } from '../state/shard-requests.ts'
 import { ShardRequests } from '../state/shard-requests.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import type { ShardStorage } from '../state/storage.ts'
-import type { MetadataStore } from '../store/metadata/metadata-store.ts'
-import type { RegistrySettings } from '../topology/decision.ts'
-import { closed, noQueue, preconditionFailed } from '../topology/refusals.ts'
-import { Registry } from '../topology/registry.ts'
-import type { Actor, DeclareOp, RegistryOpName, RegistryOpOf } from '../topology/registry-op.ts'
 import { answerAccess, findUser, permittedRows } from './access-requests.ts'
 import { ClientIdRequests } from './client-id-requests.ts'
 import { ClientIds } from './client-ids.ts'
@@ -42,22 +40,22 @@ import {
   openConnection,
   recheckAccess,
 } from './connection-requests.ts'
+import { removeConsumer } from './consumer-removal.ts'
+import { declare } from './declare-requests.ts'
 import { GatewayQuestions } from './gateway-questions.ts'
 import { surveyIds } from './id-survey.ts'
 import { KeyValueRequests } from './key-value-requests.ts'
 import { logIn } from './login-requests.ts'
-import type { LookUpName } from './look-ups.ts'
-import { lookUp } from './look-ups.ts'
-import { tellUnusualPlace } from './misdirected.ts'
+import { isLookUp, lookUp } from './look-ups.ts'
 import { endsWithConsumers, OrphanedQueues } from './orphaned-queues.ts'
-import { consume, get, purge, removeConsumer, transferTo } from './queue-requests.ts'
+import { consume, get, purge, transferTo } from './queue-requests.ts'
 import { tellStats } from './queue-stats.ts'
 import { Recovery } from './recovery.ts'
 import type { ReplyQueues } from './reply-queues.ts'
-import { isReplyName, replyTarget } from './reply-queues.ts'
 import type { RequestParts } from './request-parts.ts'
-import { forgetIds, modify, setPrefetch } from './settlement.ts'
+import { forgetIds, onConsumerNotice } from './settlement.ts'
 import { isStreamOp } from './stream-clients.ts'
+import { isStreamCopyOp, StreamCopyRequests } from './stream-copy-requests.ts'
 import { Takeover } from './takeover.ts'
 import { applyEffect } from './topology-effects.ts'
 import { VhostRows } from './vhost-rows.ts'
@@ -65,9 +63,9 @@ import { VhostRows } from './vhost-rows.ts'
 type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
 
 type Inquiry = Op<
-  | LookUpName
   | 'checkAccess'
   | 'watchClients'
+  | 'publishEvent'
   | 'findUser'
   | 'permissionsAnswered'
   | 'readTopology'
@@ -107,6 +105,7 @@ export class RequestHandler {
   private readonly feed: TopologyFeed
   private readonly questions: GatewayQuestions
   private readonly orphans: OrphanedQueues
+  private readonly copies: StreamCopyRequests
   readonly takeover: Takeover
 
   constructor(parts: RequestParts, { registry, storage, metadata }: RequestHandlerOptions) {
@@ -122,6 +121,7 @@ export class RequestHandler {
     this.keyValues = state.shard === 0 ? new KeyValueRequests(metadata) : undefined
     this.vhostRows = this.keyValues && new VhostRows(this.keyValues, state.topology)
     this.feed = new TopologyFeed(state)
+    this.copies = new StreamCopyRequests(state, (...request) => this.handle(...request))
     this.questions = new GatewayQuestions(state)
     const { declarations, keyValues: store } = this
     const ofCluster =
@@ -147,6 +147,7 @@ export class RequestHandler {
     if (this.declarations?.turn() === true) any = true
     if (this.keyValues?.turn() === true) any = true
     if (this.vhostRows?.turn() === true) any = true
+    if (this.state.streamCopies.turn()) any = true
     if (this.state.commitWaits.answer()) any = true
     if (this.takeover.kept.turn()) any = true
     if (this.gets.length > 0) {
@@ -158,6 +159,12 @@ export class RequestHandler {
       any = true
       if (queue.deleted || this.state.areConsumersAway) continue
       if (queue.consumers.all.size === 0) this.deleteAllUnused([queue], () => {})
+    }
+    for (const sorted of this.parts.sorts.finished.splice(0)) {
+      any = true
+      const registry = this.state.peers[0]
+      if (registry === undefined) this.runOnRegistry({ op: 'queueSorted', ...sorted }, () => {})
+      else this.peers.ask(registry, { peer: 'queueSorted', ...sorted }, () => {})
     }
     for (const channel of this.committing) {
       const progress = publisher.commit(channel)
@@ -184,9 +191,10 @@ export class RequestHandler {
   command<K extends CommandName>(
     command: CommandOf<K>,
     done: (answer: CommandAnswer<K>) => void,
+    user?: string,
   ): void {
     if (this.declarations !== undefined)
-      runCommand(this.parts, this.peers, this.declarations, command, done)
+      runCommand(this.parts, this.peers, this.declarations, command, done, user)
   }
 
   /** Runs a request of the node itself on the registry. Only shard 0 can do this. */
@@ -213,7 +221,13 @@ export class RequestHandler {
 
   onGateway(end: GatewayEnd, request: number, op: ControlOp): void {
     this.state.audit?.onRequest(end, request, op)
+    if (!this.copies.holds(end, request, op)) this.handle(end, request, op)
+  }
+
+  private handle(end: GatewayEnd, request: number, op: ControlOp): void {
+    if (isStreamCopyOp(op)) return this.copies.run(end, request, op)
     if (isStreamOp(op)) return this.parts.streamClients.run(end, request, op, this.takeover)
+    if (isLookUp(op)) return lookUp(this.state, end, request, op)
     switch (op.op) {
       case 'authenticate':
         return logIn(this.state, this.declarations, op, this.answerTo(end, request))
@@ -233,9 +247,9 @@ export class RequestHandler {
       case 'globalPrefetch':
         return globalPrefetch(end, op)
       case 'setPrefetch':
-        return setPrefetch(end, op)
+      case 'claimDeferred':
       case 'modify':
-        return modify(this.state, end, op)
+        return onConsumerNotice(this.state, end, op)
       case 'fence':
         return this.onFence(end, request, op)
       case 'txCommit':
@@ -256,7 +270,7 @@ export class RequestHandler {
       case 'bindSubscription':
       case 'unbindSubscription':
       case 'subscriptionWritten':
-      case 'subscriptionKeys':
+      case 'subscriptionFilters':
         return this.parts.subscriptions.run(end, request, op)
       case 'keyValueWrite':
       case 'keyValueGet':
@@ -269,19 +283,16 @@ export class RequestHandler {
         return transferTo(this.state, end, request, op)
       case 'checkAccess':
       case 'watchClients':
+      case 'publishEvent':
       case 'findUser':
       case 'permissionsAnswered':
-      case 'checkTarget':
-      case 'describeQueue':
-      case 'listBindings':
-      case 'queueDemand':
       case 'readTopology':
       case 'askGateways':
       case 'answerQuestion':
       case 'admin':
         return this.onInquiry(end, request, op)
       default:
-        return this.onDeclare(end, request, op)
+        return declare(this.parts, this.peers, this.declarations, end, request, op)
     }
   }
 
@@ -311,9 +322,9 @@ export class RequestHandler {
       case 'answerQuestion':
         return this.questions.onAnswer(end, op)
       case 'admin':
-        return this.command<CommandName>(op.command, this.answerTo<'admin'>(end, request))
-      default:
-        return lookUp(this.state, end, request, op)
+        return this.command<CommandName>(op.command, this.answerTo<'admin'>(end, request), op.user)
+      case 'publishEvent':
+        return this.state.outbox?.onEvent(op.key, op.facts)
     }
   }
 
@@ -325,8 +336,7 @@ export class RequestHandler {
 
   private onSync(end: GatewayEnd, request: RequestId<'sync'>, op: Op<'sync'>): void {
     const { state } = this
-    const reply = (): void =>
-      state.reply<'sync'>(end, request, op.leaving ? { hasForgotten: true } : {})
+    const reply = (): void => state.reply<'sync'>(end, request, {})
     const hadIds = forgetIds(state, end, op)
     if (op.atOnce && !hadIds) reply()
     else state.commitWaits.add(reply)
@@ -365,16 +375,20 @@ export class RequestHandler {
       }
       case 'catchUp':
         this.catchUp(op)
-        queues.seals.replaceAll(op.seals ?? [])
+        queues.seals.replaceAll(op.seals)
         return this.recovery.run(() => answer({}))
       case 'outcomeUnknown':
         closeQos2Publishers(this.state)
         return answer({})
       case 'queueStats':
         return tellStats(this.state, this.takeover, op.queue, op.seal, answer)
+      case 'queueConsumed':
+      case 'queueOrphaned':
+        return this.orphans.onRequest(op, () => answer({}))
       case 'queueUnused':
-        if (!('queue' in op)) return this.orphans.onRequest(op, () => answer({}))
         return this.takeover.whenChecked(op.queue, () => this.deleteUnused(op, () => answer({})))
+      case 'queueSorted':
+        return this.runOnRegistry({ ...op, op: 'queueSorted' }, () => answer({}))
       case 'replyOpen':
         return answer({ open: this.replies.isOpen(op.key) })
       case 'command':
@@ -418,12 +432,15 @@ export class RequestHandler {
     this.questions.onLost(end)
   }
 
-  applyChanges(changes: readonly TopologyChange[]): void {
+  applyChanges(changes: readonly TopologyChange[], user?: string): void {
     const { topology } = this.state
     for (const change of changes) {
+      if (user !== undefined) this.state.outbox?.onChange(change, user)
       for (const effect of topology.apply(change)) {
         applyEffect(this.parts, effect)
         if (effect.effect === 'queueDeleted') this.orphans.onDeleted(effect.queue)
+        if (effect.effect === 'queueConfigured' && user !== undefined)
+          this.state.outbox?.onPolicyApplied(effect.queue, user)
       }
       if (change.change === 'vhostDeleted') this.vhostRows?.sweep()
     }
@@ -455,7 +472,8 @@ export class RequestHandler {
       state: this.state,
       peers: this.peers,
       metadata,
-      applyChanges: (changes) => this.applyChanges(changes),
+      applyChanges: (changes, user) => this.applyChanges(changes, user),
+      beginReplays: (changes) => this.parts.replays.begin(changes),
       canSurvey: () => this.recovery.hasBegun,
       survey: (done) => surveyIds(this.state, this.peers, this.recovery, this.vhostRows, done),
       tellStats: (queue, seal, answer) => tellStats(this.state, this.takeover, queue, seal, answer),
@@ -480,12 +498,13 @@ export class RequestHandler {
     }
     const gone = this.takeover.checkResumed(end, op)
     if (gone !== undefined) return state.refuse(end, request, gone)
-    const { vhostConnections, userConnections } = state.openCounts
+    const { underLimit, vhostConnections, userConnections } = state.openCounts
     const asked = {
       ...op,
       open: this.openConnections(),
       openInVhost: vhostConnections.of(op.vhost),
       openOfUser: userConnections.of(op.user),
+      openUnderLimit: underLimit.of(op.limit),
     }
     this.declarations.run(asked, undefined, (answer) => {
       if (answer.error === undefined) openConnection(state, end, op)
@@ -513,7 +532,7 @@ export class RequestHandler {
   }
 
   /**
-   * Opens a channel. The registry's shard refuses it if the user has too many. The other shards are
+   * Opens a channel. The registry's shard refuses it if the user or the node has too many. The other shards are
    * only told of it.
    */
   private onOpenChannel(
@@ -529,11 +548,17 @@ export class RequestHandler {
       return
     }
     const { user } = connection
+    const { limit } = op
     const open = state.openCounts.userChannels.of(user)
-    declarations.run({ op: 'openUserChannel', user, open }, undefined, (reply) => {
-      if (reply.error === undefined) openChannel(state, end, op)
-      state.reply(end, request, reply)
-    })
+    const openUnderLimit = state.openCounts.underLimit.of(limit)
+    declarations.run(
+      { op: 'openUserChannel', user, open, limit, openUnderLimit },
+      undefined,
+      (reply) => {
+        if (reply.error === undefined) openChannel(state, end, op)
+        state.reply(end, request, reply)
+      },
+    )
   }
 
   private openConnections(): number {
@@ -613,64 +638,6 @@ export class RequestHandler {
       channel.commitRequest = request
       this.committing.add(channel)
     }
-  }
-
-  private onDeclare(
-    end: GatewayEnd,
-    request: RequestId<DeclareOp['op']>,
-    op: Extract<ControlOp, { op: DeclareOp['op'] }>,
-  ): void {
-    const { state } = this
-    const connection = end.connections[op.connection]
-    if (connection === undefined || this.declarations === undefined) {
-      state.refuse(end, request, closed('connection'))
-      return
-    }
-    if (op.op === 'queueDeclare' && isReplyName(op.queue)) {
-      this.declareReplyQueue(connection, op.queue, this.answerTo(end, request))
-      return
-    }
-    const actor: Actor = {
-      user: connection.user,
-      rights: connection.rights,
-      vhost: connection.vhost.name,
-      vhostId: connection.vhost.id,
-      owner: connection.owner,
-      clientId: connection.clientId,
-      onChange: () => state.audit?.onChange(end, request),
-    }
-    if (op.op !== 'queueDeclare')
-      return this.declarations.run(op, actor, this.answerTo(end, request))
-    state.counters.onNode(NodeColumn.queuesDeclared)
-    this.declarations.run<'queueDeclare'>(op, actor, (answer) => {
-      const queue =
-        answer.error === undefined ? connection.vhost.queues.get(answer.queue) : undefined
-      if (queue !== undefined) tellUnusualPlace(state, end, queue)
-      state.reply(end, request, answer)
-    })
-  }
-
-  /** Declaring a direct reply-to name creates nothing. It only checks whether that queue exists. */
-  private declareReplyQueue(
-    connection: ShardConnection,
-    queue: string,
-    done: (answer: Answer<'queueDeclare'>) => void,
-  ): void {
-    const finish = (open: boolean): void => {
-      const error: Refusal = noQueue(queue, connection.vhost.name)
-      done(open ? { queue, messages: 0, consumers: 1 } : { error })
-    }
-    if (queue === this.replies.pseudoName) {
-      finish(true)
-      return
-    }
-    const shard = replyTarget(queue)?.shard
-    const peer = shard === undefined ? undefined : this.state.peers[shard]
-    if (peer === undefined) finish(this.replies.isOpen(queue))
-    else
-      this.peers.ask(peer, { peer: 'replyOpen', key: queue }, (reply) =>
-        finish(reply.open === true),
-      )
   }
 
   private deleteAllUnused(

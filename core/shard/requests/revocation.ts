@@ -1,15 +1,15 @@
 // Stops clients from reading what their user may no longer read. Other clients are left alone, so a wider permission
 // disturbs nobody. Publishes and requests need nothing here, since each is checked by the current permissions.
 
-import { connectionRefusal } from '../../shared/errors.ts'
-import { registryShard } from '../../shared/placement.ts'
-import type { UserDirectory } from '../../shared/topology/permissions.ts'
+import { connectionRefusal } from '../../../shared/errors.ts'
+import { registryShard } from '../../../shared/placement.ts'
+import type { UserDirectory } from '../../../shared/topology/permissions.ts'
 import {
   checkAccess,
   checkTopicAccess,
   checkVhostAccess,
-} from '../../shared/topology/permissions.ts'
-import type { BindingRecord, QueueRecord, UserRecord } from '../../shared/topology/records.ts'
+} from '../../../shared/topology/permissions.ts'
+import type { BindingRecord, QueueRecord, UserRecord } from '../../../shared/topology/records.ts'
 import type { ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { consumedQueues } from './connection-requests.ts'

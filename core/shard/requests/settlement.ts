@@ -1,14 +1,14 @@
 // Handles the records by which consumers settle deliveries and ask for more.
 
-import type { ControlOp } from '../../shared/bus/control.ts'
-import { entryWords, extentsMax, extentWords, Outcome } from '../../shared/bus/wire.ts'
-import { publishFlagsOf } from '../message/publish-flags.ts'
-import { Block, Consumer } from '../queue/consumer.ts'
-import { MessageQueue } from '../queue/message-queue.ts'
-import type { Queue } from '../queue/queue.ts'
+import type { ControlOp } from '../../../shared/bus/control.ts'
+import { entryWords, extentsMax, extentWords, Outcome } from '../../../shared/bus/wire.ts'
+import { publishFlagsOf } from '../../model/message/publish-flags.ts'
+import { Block, Consumer } from '../../model/queue/consumer.ts'
+import { MessageQueue } from '../../model/queue/message-queue.ts'
+import type { Queue } from '../../model/queue/queue.ts'
 import type { GatewayEnd, ShardChannel } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { timeOut } from './delivery-timeouts.ts'
+import { settleReleased, timeOut } from './overdue-deliveries.ts'
 
 type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
 
@@ -24,6 +24,7 @@ export function settle(state: ShardState, end: GatewayEnd, i: number): void {
   const id = words[i + 2] as number
   const outcome = words[i + 3] as number
   const { unacked } = channel
+  if (channel.released !== undefined) settleReleased(channel, id, words[i + 4] === 1)
   if (words[i + 4] === 1) {
     channel.finishRequeue?.()
     settleUpTo(state, channel, id, outcome)
@@ -33,12 +34,23 @@ export function settle(state: ShardState, end: GatewayEnd, i: number): void {
   if (slot >= 0) settleSlot(state, channel, slot, outcome)
 }
 
+export function onConsumerNotice(
+  state: ShardState,
+  end: GatewayEnd,
+  op: Op<'modify' | 'setPrefetch' | 'claimDeferred'>,
+): void {
+  if (op.op === 'modify') modify(state, end, op)
+  else if (op.op === 'setPrefetch') setPrefetch(end, op)
+  else claimDeferred(end, op)
+}
+
 /** Settles one delivery, and adds headers to its message if the queue supports that. */
-export function modify(state: ShardState, end: GatewayEnd, op: Op<'modify'>): void {
+function modify(state: ShardState, end: GatewayEnd, op: Op<'modify'>): void {
   const channel = end.channels[op.channel]
-  const slot = channel?.unacked.slotOf(op.delivery) ?? -1
-  if (channel === undefined || slot < 0) return
+  if (channel === undefined) return
   const { unacked } = channel
+  const slot = unacked.slotOf(op.delivery)
+  if (slot < 0) return settleReleased(channel, op.delivery, false)
   const queue = state.holders.get(unacked.holders[slot] as number)?.queue
   const row = unacked.rows[slot] as number
   const position = unacked.positions[slot] as number
@@ -61,13 +73,21 @@ export function forgetIds(state: ShardState, end: GatewayEnd, op: Op<'sync'>): b
   return hadIds
 }
 
-export function setPrefetch(end: GatewayEnd, op: Op<'setPrefetch'>): void {
+function setPrefetch(end: GatewayEnd, op: Op<'setPrefetch'>): void {
   const consumer = end.consumers[op.consumer]
   if (consumer === undefined) return
   const queue = consumer.queue as Queue
   consumer.prefetch = op.prefetch
   if (consumer.unacked >= op.prefetch) queue.consumers.block(consumer, Block.prefetch)
   else queue.unblock(consumer, Block.prefetch)
+}
+
+function claimDeferred(end: GatewayEnd, op: Op<'claimDeferred'>): void {
+  const consumer = end.consumers[op.consumer]
+  if (!(consumer?.queue instanceof MessageQueue)) return
+  const { messages } = consumer.queue
+  messages.levels.scheduled?.claim(consumer, op.tokens)
+  messages.wake()
 }
 
 /** Settles every outstanding delivery of the channel. */
@@ -90,7 +110,12 @@ export function settleUpTo(
 }
 
 // HOT: once per settled delivery
-function settleSlot(state: ShardState, channel: ShardChannel, slot: number, outcome: number): void {
+export function settleSlot(
+  state: ShardState,
+  channel: ShardChannel,
+  slot: number,
+  outcome: number,
+): void {
   const { unacked } = channel
   const holder = state.holders.get(unacked.holders[slot] as number)
   const row = unacked.rows[slot] as number

@@ -1,28 +1,29 @@
 // Clients of the stream protocol, on the shard that owns their stream: publishers, subscriptions,
 // and gateways that are told how far streams are committed.
 
-import type { ControlOp, RequestId } from '../../shared/bus/control.ts'
-import type { Replies } from '../../shared/bus/replies.ts'
-import type { StreamOp } from '../../shared/bus/stream-op.ts'
-import { Record, streamPublishEntryAt } from '../../shared/bus/wire.ts'
-import { viewOf } from '../../shared/bytes/view.ts'
-import { highWord, lowWord } from '../../shared/bytes/words.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import { channelRefusal, resourceText } from '../../shared/errors.ts'
-import { fieldOf, integerOf } from '../../shared/message/value.ts'
-import { ProtocolColumn } from '../../shared/statistics/columns.ts'
-import { readId } from '../../shared/stream/publishing-id.ts'
-import { checkAccess } from '../../shared/topology/permissions.ts'
-import type { ExchangeRecord, QueueRecord } from '../../shared/topology/records.ts'
-import type { ResourceKind } from '../../shared/topology/rights.ts'
-import { isUnfinished } from '../../shared/topology/super-streams.ts'
+import type { ControlOp, RequestId } from '../../../shared/bus/control.ts'
+import type { Replies } from '../../../shared/bus/replies.ts'
+import type { StreamOp } from '../../../shared/bus/stream-op.ts'
+import { Record, streamPublishEntryAt } from '../../../shared/bus/wire.ts'
+import { viewOf } from '../../../shared/bytes/view.ts'
+import { highWord, lowWord } from '../../../shared/bytes/words.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { channelRefusal, resourceText } from '../../../shared/errors.ts'
+import { fieldOf, integerOf } from '../../../shared/message/value.ts'
+import { ProtocolColumn } from '../../../shared/statistics/columns.ts'
+import { readCopyHead } from '../../../shared/stream/copy.ts'
+import { readId } from '../../../shared/stream/publishing-id.ts'
+import { checkAccess } from '../../../shared/topology/permissions.ts'
+import type { ExchangeRecord, QueueRecord } from '../../../shared/topology/records.ts'
+import type { ResourceKind } from '../../../shared/topology/rights.ts'
+import { isUnfinished } from '../../../shared/topology/super-streams.ts'
+import type { ActiveGroup, GroupMember } from '../../model/stream/active-group.ts'
+import { StreamQueue } from '../../model/stream/stream-queue.ts'
+import { closed, noExchange, noQueue } from '../../model/topology/refusals.ts'
 import { chargePublish, ratesOf } from '../dispatch/publish-pauses.ts'
 import type { GatewayEnd, ShardChannel, ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { StreamPublisher } from '../state/stream-publisher.ts'
-import type { ActiveGroup, GroupMember } from '../stream/active-group.ts'
-import { StreamQueue } from '../stream/stream-queue.ts'
-import { closed, noExchange, noQueue } from '../topology/refusals.ts'
 import type { Takeover } from './takeover.ts'
 
 type Op<K extends StreamOp['op']> = Extract<StreamOp, { op: K }>
@@ -102,8 +103,10 @@ export class StreamClients {
         return this.state.reply<'streamUnsubscribe'>(end, request, {})
       case 'streamStopped':
         return this.subscriptions.get(end)?.get(op.subscription)?.stopped()
+      case 'streamCounts':
+        return this.count(op)
       case 'publisherSequence':
-        return this.answer(end, request, op, 'write', ({ sequences }) => ({
+        return this.answer(end, request, op, 'either', ({ sequences }) => ({
           sequence: sequences.get(op.reference) ?? 0,
         }))
       case 'streamQueryOffset':
@@ -154,7 +157,7 @@ export class StreamClients {
     }
     const e = i + streamPublishEntryAt
     if (!state.log.hasRoom(words[e + 6] as number, 1)) return false
-    const { stream, reference } = publisher
+    const { stream } = publisher
     const isRefused = stream.refused || state.copyLimit.refusesAll(channel.connection.vhost)
     if (isRefused && !publisher.isRefused) {
       publisher.isRefused = true
@@ -162,14 +165,12 @@ export class StreamClients {
     }
     if (stream.deleted || publisher.isRefused) {
       channel.confirms.refuse(channel.confirms.push(0, 0))
-    } else {
+    } else if (publisher.isCopy) this.copy(channel, publisher, words, i)
+    else {
       const entries = words[i + 2] as number
       const messages = words[i + 3] as number
-      const position =
-        reference === ''
-          ? stream.acceptBatch(words, e, 0, entries, messages)
-          : this.publishOnce(publisher, words, i, e)
-      channel.confirms.push(0, position, true)
+      if (state.streamCopies.holds(stream)) this.hold(channel, publisher, words, i)
+      else channel.confirms.push(0, this.append(publisher, words, e, entries, messages), true)
       this.charge(channel, publisher, messages)
       const { counters } = state
       counters.onProtocol('stream', ProtocolColumn.published, messages)
@@ -181,6 +182,37 @@ export class StreamClients {
     return true
   }
 
+  private copy(
+    channel: ShardChannel,
+    publisher: StreamPublisher,
+    words: Int32Array,
+    i: number,
+  ): void {
+    const { arena, streamCopies } = this.state
+    const { stream } = publisher
+    const e = i + streamPublishEntryAt
+    const { place } = readCopyHead(arena.slab(words[e] as number), words[e + 1] as number)
+    publisher.isRefused =
+      streamCopies.isCopy(stream) !== (place !== undefined) ||
+      !stream.acceptCopy(place?.offset, words, e, words[i + 2] as number, words[i + 3] as number)
+    channel.placed(0, stream.lastPosition, publisher.isRefused, true)
+  }
+
+  private hold(
+    channel: ShardChannel,
+    publisher: StreamPublisher,
+    words: Int32Array,
+    i: number,
+  ): void {
+    const [entries, messages] = [words[i + 2] as number, words[i + 3] as number]
+    const sequence = channel.placed(1, 0, false, true)
+    this.state.streamCopies.holdWrite(publisher.stream, words, i + streamPublishEntryAt, 0, {
+      reference: publisher.reference,
+      append: (entry) => this.append(publisher, entry, 0, entries, messages),
+      onAnswer: (isRefused) => channel.answered(sequence, isRefused),
+    })
+  }
+
   private charge(channel: ShardChannel, publisher: StreamPublisher, messages: number): void {
     const { state } = this
     const { version } = state.topology
@@ -189,6 +221,13 @@ export class StreamClients {
       publisher.ratesVersion = version
     }
     if (publisher.rates !== undefined) chargePublish(state, channel, publisher.rates, messages)
+  }
+
+  private count({ delivered, errors }: Op<'streamCounts'>): void {
+    const { counters } = this.state
+    counters.onProtocol('stream', ProtocolColumn.delivered, delivered)
+    for (const [code, count] of errors)
+      counters.onProtocol('stream', ProtocolColumn.errors + code, count)
   }
 
   /** Tells gateways how far they can read the streams that have advanced. */
@@ -235,6 +274,7 @@ export class StreamClients {
     channels?.delete(channel)
     if (channels?.size === 0) this.publishers.delete(stream)
     channel.publisher = undefined
+    this.state.counters.onProtocol('stream', ProtocolColumn.publishers, -1)
   }
 
   /** The gateway leaves for the next leader, where its subscriptions keep their turns. */
@@ -273,9 +313,11 @@ export class StreamClients {
     if (channel === undefined) return state.refuse(end, request, closed('channel'))
     const found = this.findToOpen(channel.connection, op, 'write')
     if ('code' in found) return state.refuse(end, request, found)
+    state.counters.onProtocol('stream', ProtocolColumn.publishers, 1)
     channel.publisher = {
       stream: found,
       reference: op.reference,
+      isCopy: op.isCopy === true,
       accessVersion: this.state.topology.version,
       isRefused: false,
       rates: undefined,
@@ -306,6 +348,7 @@ export class StreamClients {
     this.subscriptions.set(end, open)
     this.byConnection.getOrInsertComputed(connection, () => new Set()).add(subscription)
     addToCount(stream.followers, end, 1)
+    state.counters.onProtocol('stream', ProtocolColumn.subscriptions, 1)
     if (op.name !== '') addToCount(stream.subscribedNames, op.name, 1)
     const { id, end: streamEnd, log } = stream
     state.reply(end, request, { id, folder: log.folder, end: streamEnd })
@@ -351,6 +394,7 @@ export class StreamClients {
     open?.delete(slot)
     if (open?.size === 0) this.subscriptions.delete(end)
     addToCount(stream.followers, end, -1)
+    this.state.counters.onProtocol('stream', ProtocolColumn.subscriptions, -1)
     addToCount(stream.subscribedNames, name, -1)
     group?.remove(subscription)
   }
@@ -364,7 +408,7 @@ export class StreamClients {
     end: GatewayEnd,
     request: RequestId<K>,
     op: { readonly op: K; readonly connection: number; readonly stream: string },
-    access: 'read' | 'write',
+    access: 'read' | 'either',
     replyOf: (stream: StreamQueue) => Replies[K],
   ): void {
     const connection = end.connections[op.connection]
@@ -429,11 +473,14 @@ export class StreamClients {
   private find(
     connection: ShardConnection,
     name: string,
-    access: 'read' | 'write',
+    access: 'read' | 'write' | 'either',
   ): StreamQueue | Refusal {
     const { vhost } = connection
     const { users } = this.state.topology
-    const refused = checkAccess(users, connection, vhost.name, 'queue', name, access)
+    const refused =
+      access === 'either'
+        ? this.checkReadOrWrite(connection, 'queue', name)
+        : checkAccess(users, connection, vhost.name, 'queue', name, access)
     return refused ?? this.streamNamed(connection, name)
   }
 
@@ -482,28 +529,30 @@ export class StreamClients {
     state.refuse(end, request, channelRefusal('access', 'ACCESS_REFUSED', text))
   }
 
+  // HOT: once per batch of a stream client
   /**
    * Publishes those messages of a batch that were not published before. Returns the log position
    * that the confirm has to wait for.
    */
-  private publishOnce(
+  private append(
     { stream, reference }: StreamPublisher,
     words: Int32Array,
-    i: number,
     e: number,
+    entries: number,
+    allMessages: number,
   ): number {
+    if (reference === '') return stream.acceptBatch(words, e, 0, entries, allMessages)
     const bytes = this.state.arena.slab(words[e] as number)
     const view = viewOf(bytes)
     const headAt = words[e + 1] as number
     const idsAt = headAt + 4
-    const entries = words[i + 2] as number
     const last = stream.sequences.get(reference) ?? -1
     let known = 0
     while (known < entries && readId(view, idsAt + 8 * known) <= last) known++
     // The batch is confirmed when the messages that were published before are safe.
     if (known === entries) return stream.lastPosition
     let skipped = 0
-    let messages = words[i + 3] as number
+    let messages = allMessages
     let at = headAt + (words[e + 4] as number)
     for (let k = 0; k < known; k++) {
       const head = view.getUint32(at)
@@ -564,6 +613,7 @@ const streamOps: { readonly [K in StreamOp['op']]: true } = {
   streamSubscribe: true,
   streamUnsubscribe: true,
   streamStopped: true,
+  streamCounts: true,
   streamStoreOffset: true,
   streamQueryOffset: true,
   streamTracking: true,

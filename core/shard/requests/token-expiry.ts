@@ -1,7 +1,7 @@
 // Closes a connection when its token expires. Only the registry's shard does this.
 
-import { connectionRefusal } from '../../shared/errors.ts'
-import { registryShard } from '../../shared/placement.ts'
+import { connectionRefusal } from '../../../shared/errors.ts'
+import { registryShard } from '../../../shared/placement.ts'
 import type { ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
 
@@ -20,5 +20,7 @@ export function setTokenExpiry(
     state.event(connection.end, { event: 'connectionClosed', connection: connection.id, error })
     return 1
   }
-  connection.expiryTimer = state.timers.add(state.clock.fromWall(expiresAt), { onTimer }, 0)
+  // Tokens count whole seconds, so what is left is rounded up, as in RabbitMQ. Its clients' refreshes rely on that.
+  const leftMs = Math.ceil((expiresAt - state.clock.wall) / 1000) * 1000
+  connection.expiryTimer = state.timers.add(state.clock.now + leftMs, { onTimer }, 0)
 }

@@ -1,14 +1,14 @@
 // What a shard has to do when a change of the topology is applied: it makes, configures and ends queues.
 
-import { connectionRefusal } from '../../shared/errors.ts'
-import { registryShard } from '../../shared/placement.ts'
-import { NodeColumn } from '../../shared/statistics/columns.ts'
-import type { QueueRecord } from '../../shared/topology/records.ts'
-import type { TopologyEffect } from '../../shared/topology/topology.ts'
+import { connectionRefusal } from '../../../shared/errors.ts'
+import { registryShard } from '../../../shared/placement.ts'
+import { NodeColumn } from '../../../shared/statistics/columns.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import type { TopologyEffect } from '../../../shared/topology/topology.ts'
+import { StreamQueue } from '../../model/stream/stream-queue.ts'
 import type { ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { StreamQueue } from '../stream/stream-queue.ts'
-import { cancelConsumers } from './connection-requests.ts'
+import { cancelConsumers } from './consumer-removal.ts'
 import type { RequestParts } from './request-parts.ts'
 import { revokeReading } from './revocation.ts'
 
@@ -19,15 +19,23 @@ export function applyEffect(parts: RequestParts, effect: TopologyEffect): void {
     state.counters.onNode(NodeColumn.queuesCreated)
     if (queue.shard !== state.shard) return
     parts.queues.declare(queue)
+    parts.sorts.follow(queue)
   } else if (effect.effect === 'exchangeDeclared' || effect.effect === 'exchangeConfigured') {
     parts.delayed.configure(effect.exchange)
     parts.deduplicating.configure(effect.exchange)
+    state.histories.declare(effect.exchange)
   } else if (effect.effect === 'exchangeDeleted') {
     parts.delayed.remove(effect.exchange)
     parts.deduplicating.remove(effect.exchange)
+    state.histories.remove(effect.exchange)
     state.counters.closeExchange(effect.exchange.id)
   } else if (effect.effect === 'queueConfigured') {
     parts.queues.configure(effect.queue)
+  } else if (effect.effect === 'queueAltered') {
+    if (effect.queue.shard !== state.shard) return
+    parts.queues.configure(effect.queue)
+    parts.sorts.follow(effect.queue)
+    parts.timeouts.watch(effect.queue.id, undefined)
   } else if (effect.effect === 'queueControlled') {
     const queue = state.queues.loaded.get(effect.queue.id)
     if (queue === undefined) return
@@ -68,7 +76,7 @@ function destroyQueue(parts: RequestParts, record: QueueRecord): void {
   state.counters.close(queue)
   state.latencies.close(record.id)
   if (queue instanceof StreamQueue) parts.streamClients.dropStream(queue)
-  parts.redrives.forget(record)
+  parts.jobs.forget(record)
   cancelConsumers(state, queue.consumers.all)
   const getter = state.getters.get(queue)
   if (getter === undefined) return

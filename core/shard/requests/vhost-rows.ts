@@ -1,12 +1,12 @@
 // Removes the rows that deleted vhosts have left in the key-value store. That cannot be one transaction with the
 // deletion. So a sweep needs no note of what was deleted, and the one at the next start completes it.
 
-import type { OpOf } from '../../shared/bus/control.ts'
-import type { Replies } from '../../shared/bus/replies.ts'
-import { vhostTables } from '../../shared/bus/vhost-tables.ts'
-import { noBytes } from '../../shared/bytes/empty.ts'
-import type { Topology } from '../../shared/topology/topology.ts'
-import { behind, tableKey } from '../store/metadata/key-value-key.ts'
+import type { OpOf } from '../../../shared/bus/control.ts'
+import type { Replies } from '../../../shared/bus/replies.ts'
+import { vhostTables } from '../../../shared/bus/vhost-tables.ts'
+import { noBytes } from '../../../shared/bytes/empty.ts'
+import type { Topology } from '../../../shared/topology/topology.ts'
+import { behind, tableKey } from '../../store/metadata/key-value-key.ts'
 import type { KeyValueRequests } from './key-value-requests.ts'
 
 /** Rows of about so many bytes are removed in one transaction. */

@@ -2,18 +2,19 @@
 // arguments. When memory is about to run out, or the disks of a cluster are nearly full, each user may therefore add only
 // a little more. They cannot simply be stopped, since the consumers that would make room may need to declare something.
 
-import { pack } from '../../shared/bus/control.ts'
-import { NodeWord } from '../../shared/bus/link.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import type { TopologyChange } from '../../shared/topology/topology-change.ts'
-import type { ShardClock } from '../time/clock.ts'
-import { limitReached } from '../topology/refusals.ts'
+import { pack } from '../../../shared/bus/control.ts'
+import { NodeWord } from '../../../shared/bus/link.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { TokenBucket } from '../../../shared/token-bucket.ts'
+import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
+import type { ShardClock } from '../../model/time/clock.ts'
+import { limitReached } from '../../model/topology/refusals.ts'
 import { RecentMap } from './recent-map.ts'
 
 /** Additions count with their packed size, which is about 200 bytes for a plain queue. In memory they take far more. */
 const allowanceBytes = 256 * 1024
 /** The allowance comes back slowly, so that an application which has restarted often is not shut out for good. */
-const bytesPerMs = 0.1
+const msPerByte = 10
 const usersMax = 10_000
 /** The registry is not told who sets a policy or a parameter, so these share one allowance. */
 const policymakers = '\0policymakers'
@@ -26,8 +27,7 @@ const noDiskSpace = limitReached(`the disks of the cluster are nearly full, ${co
 export class AdditionAllowance {
   private readonly nodeWords: Int32Array
   private readonly clock: ShardClock
-  /** For each user, when the whole allowance is there again. */
-  private readonly restoredAt: RecentMap<number> = new RecentMap(usersMax)
+  private readonly byUser: RecentMap<TokenBucket> = new RecentMap(usersMax)
 
   constructor(nodeWords: Int32Array, clock: ShardClock) {
     this.nodeWords = nodeWords
@@ -40,10 +40,9 @@ export class AdditionAllowance {
     if (!lacksMemory && Atomics.load(this.nodeWords, NodeWord.severeDisk) === 0) return undefined
     const bytes = pack(added).length
     if (bytes <= freeBytes) return undefined
-    const { now } = this.clock
-    const until = Math.max(now, this.restoredAt.get(user) ?? 0) + bytes / bytesPerMs
-    if (until - now > allowanceBytes / bytesPerMs) return lacksMemory ? noMemory : noDiskSpace
-    this.restoredAt.set(user, until)
+    const bucket = this.byUser.get(user) ?? new TokenBucket(allowanceBytes, msPerByte)
+    if (!bucket.take(this.clock.now, bytes)) return lacksMemory ? noMemory : noDiskSpace
+    this.byUser.set(user, bucket)
     return undefined
   }
 

@@ -1,6 +1,6 @@
 // Answers that wait until all that the shard has logged so far is committed.
 
-import type { Log } from '../log/log.ts'
+import type { Log } from '../../model/log/log.ts'
 
 interface Wait {
   readonly done: () => void

@@ -1,22 +1,24 @@
 // What a shard knows of gateways, and of the connections and channels that are open through them.
 
-import { Doorbell } from '../../shared/bus/doorbell.ts'
-import { ControlAssembler, Lane } from '../../shared/bus/lane.ts'
-import type { LinkMemory } from '../../shared/bus/link.ts'
-import { RingReader, RingWriter } from '../../shared/bus/ring.ts'
-import type { SlabReclaimer } from '../../shared/bus/slab-reclaimer.ts'
-import { noBytes } from '../../shared/bytes/empty.ts'
-import type { ByteView } from '../../shared/bytes/view.ts'
-import { viewOf } from '../../shared/bytes/view.ts'
-import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
-import type { UserRecord, VhostRecord } from '../../shared/topology/records.ts'
-import type { Rights } from '../../shared/topology/rights.ts'
-import { ConfirmTracker } from '../confirm/confirm-tracker.ts'
-import type { Consumer, ConsumerChannel, Outlet, Window } from '../queue/consumer.ts'
-import { DeliveryBudget } from '../queue/delivery-budget.ts'
-import type { Receipt } from '../queue/receipt.ts'
-import { Unacked } from '../queue/unacked.ts'
-import type { UnwrittenBytes } from '../queue/unwritten-bytes.ts'
+import { Doorbell } from '../../../shared/bus/doorbell.ts'
+import { ControlAssembler, Lane } from '../../../shared/bus/lane.ts'
+import type { LinkMemory } from '../../../shared/bus/link.ts'
+import { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
+import type { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
+import { noBytes } from '../../../shared/bytes/empty.ts'
+import type { ByteView } from '../../../shared/bytes/view.ts'
+import { viewOf } from '../../../shared/bytes/view.ts'
+import type { Limit } from '../../../shared/limit-names.ts'
+import type { Arrival } from '../../../shared/links/migration.ts'
+import type { ClientProtocol } from '../../../shared/statistics/client-protocols.ts'
+import type { UserRecord, VhostRecord } from '../../../shared/topology/records.ts'
+import type { Rights } from '../../../shared/topology/rights.ts'
+import { ConfirmTracker } from '../../model/confirm/confirm-tracker.ts'
+import type { Consumer, ConsumerChannel, Outlet, Window } from '../../model/queue/consumer.ts'
+import { DeliveryBudget } from '../../model/queue/delivery-budget.ts'
+import type { Receipt } from '../../model/queue/receipt.ts'
+import { Unacked } from '../../model/queue/unacked.ts'
+import type { UnwrittenBytes } from '../../model/queue/unwritten-bytes.ts'
 import type { PublishRoute } from './route-cache.ts'
 import type { StreamPublisher } from './stream-publisher.ts'
 
@@ -97,8 +99,11 @@ export class ShardConnection implements Window {
   readonly clientId: string | undefined
   /** What the client calls it, for operators. */
   givenName: string | undefined = undefined
+  /** Undefined unless it is a migration's own. */
+  arrival: Arrival | undefined = undefined
+  /** The limit of its node that it counts for. */
+  limit: Limit | undefined = undefined
   readonly protocol: ClientProtocol
-  convertsHeaders = false
   readonly channels: Set<ShardChannel>
   readonly stalled: Consumer[]
   bytes: number
@@ -151,6 +156,8 @@ export class ShardChannel implements ConsumerChannel, Receipt {
   readonly id: number
   /** What the client calls it; undefined in protocols that number no channels. */
   readonly number: number | undefined
+  /** The limit of its node that it counts for. */
+  limit: Limit | undefined = undefined
   readonly connection: ShardConnection
   readonly outlet: GatewayEnd
   readonly window: Window
@@ -176,6 +183,8 @@ export class ShardChannel implements ConsumerChannel, Receipt {
   publisher: StreamPublisher | undefined
   /** A delivery of the channel was unacknowledged for too long, and the gateway was told. */
   timedOut: boolean
+  /** The ids of the deliveries that were taken back from consumers, which are paused until they settle them. */
+  released: Map<Consumer, Set<number>> | undefined = undefined
   /**
    * Exchange name and routing key of the last publish, and its route. Most channels publish many
    * messages with the same ones, so this saves looking into the route cache.
@@ -197,6 +206,8 @@ export class ShardChannel implements ConsumerChannel, Receipt {
   lastQos2: number | undefined = undefined
   /** Set while a requeue is spread over turns. It has to be called before another range is settled. */
   finishRequeue: (() => void) | undefined = undefined
+  /** See Receipt. Set only if the protocol can tell its client which queue it was. */
+  refusedBy?: (sequence: number, target: number) => void
 
   private readonly onConfirmed: (channel: ShardChannel) => void
 
@@ -216,7 +227,7 @@ export class ShardChannel implements ConsumerChannel, Receipt {
     this.window = connection
     this.unacked = new Unacked(clock)
     this.consumers = new Set()
-    this.convertsHeaders = connection.convertsHeaders
+    this.convertsHeaders = connection.protocol !== 'amqp091'
     this.starved = []
     this.confirms = new ConfirmTracker()
     this.tokenMode = false

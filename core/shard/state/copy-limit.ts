@@ -8,14 +8,14 @@
 //
 // The disk alarm does not stop all this either. So the same is done to any message if the free space goes on falling.
 
-import { Alarm, NodeWord } from '../../shared/bus/link.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import type { WriteLog } from '../../shared/log.ts'
-import type { ExchangeRecord, QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
-import type { MessageTable } from '../message/message-table.ts'
-import type { ShardClock } from '../time/clock.ts'
-import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
-import { noDiskSpace, noMemoryForCopies } from '../topology/refusals.ts'
+import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import type { WriteLog } from '../../../shared/log.ts'
+import type { ExchangeRecord, QueueRecord, VhostRecord } from '../../../shared/topology/records.ts'
+import type { MessageTable } from '../../model/message/message-table.ts'
+import type { ShardClock } from '../../model/time/clock.ts'
+import type { TimerOwner, TimerWheel } from '../../model/time/timer-wheel.ts'
+import { noDiskSpace, noMemoryForCopies } from '../../model/topology/refusals.ts'
 import type { Destinations } from './destinations.ts'
 
 interface CopyLimitContext {

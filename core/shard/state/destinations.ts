@@ -1,6 +1,6 @@
 // Where a message goes: queues of this shard and of others, and exchanges that delay or deduplicate.
 
-import type { LateTarget, MessageTarget } from '../queue/queue.ts'
+import type { LateTarget, MessageTarget } from '../../model/queue/queue.ts'
 import type { PeerLink } from './peer-link.ts'
 
 /** The queues on one other shard that a message goes to. */
@@ -29,8 +29,8 @@ export interface Destinations {
   /** Some of `local` are exchanges that delay messages. They copy the message, which needs room in a slab. */
   delays: boolean
   /**
-   * Some targets are exchanges that delay or deduplicate, so it is not known yet which queues the
-   * message will reach.
+   * Some targets are exchanges that delay, deduplicate or keep a history, so the targets do not tell
+   * which queues the message will reach.
    */
   isOpen: boolean
 }

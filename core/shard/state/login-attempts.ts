@@ -1,8 +1,8 @@
 // How often clients have tried to log in, for operators who look for attacks.
 
-import type { LoginCounts } from '../../shared/bus/commands.ts'
-import type { BlockedLogins } from '../../shared/bus/control.ts'
-import { boundedName } from '../../shared/login-names.ts'
+import type { LoginCounts } from '../../../shared/bus/commands.ts'
+import type { BlockedLogins } from '../../../shared/bus/control.ts'
+import { boundedName } from '../../../shared/login-names.ts'
 import { RecentMap } from './recent-map.ts'
 
 /** Who tries many names from many addresses must not fill the memory: the oldest are forgotten. */

@@ -4,10 +4,10 @@
 // that user from that address count.
 
 import { createHmac, randomBytes } from 'node:crypto'
-import type { ThrottledLogins } from '../../shared/bus/commands.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import type { LoginBlock } from '../../shared/errors.ts'
-import { TokenBucket } from '../../shared/token-bucket.ts'
+import type { ThrottledLogins } from '../../../shared/bus/commands.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import type { LoginBlock } from '../../../shared/errors.ts'
+import { TokenBucket } from '../../../shared/token-bucket.ts'
 import { RecentMap } from './recent-map.ts'
 
 /** Who tries many names from many addresses must not fill the memory. */

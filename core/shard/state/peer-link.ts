@@ -1,21 +1,21 @@
 // A shard's end of the two rings that join it with another shard. Most records in them are forwarded
 // publishes and the answers about those.
 
-import type { Arena } from '../../shared/bus/arena.ts'
-import { BytesAhead } from '../../shared/bus/bytes-ahead.ts'
-import { Doorbell } from '../../shared/bus/doorbell.ts'
-import { ControlAssembler, Lane } from '../../shared/bus/lane.ts'
-import { RingReader, RingWriter } from '../../shared/bus/ring.ts'
-import type { SlabReclaimer } from '../../shared/bus/slab-reclaimer.ts'
+import type { Arena } from '../../../shared/bus/arena.ts'
+import { BytesAhead } from '../../../shared/bus/bytes-ahead.ts'
+import { Doorbell } from '../../../shared/bus/doorbell.ts'
+import { ControlAssembler, Lane } from '../../../shared/bus/lane.ts'
+import { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
+import type { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
 import {
   askEntryAt,
   entryWords,
   extentWords,
   forwardEntryAt,
   Record,
-} from '../../shared/bus/wire.ts'
-import { ConfirmTracker } from '../confirm/confirm-tracker.ts'
-import type { AnswerListener, Receipt } from '../queue/receipt.ts'
+} from '../../../shared/bus/wire.ts'
+import { ConfirmTracker } from '../../model/confirm/confirm-tracker.ts'
+import type { AnswerListener, Receipt } from '../../model/queue/receipt.ts'
 
 export class PeerLink {
   readonly shard: number
@@ -57,6 +57,7 @@ export class PeerLink {
         return sequence
       },
       answered: (sequence, refused) => this.arrivals.answer(sequence, refused),
+      refusedBy: (sequence, target) => this.arrivals.nameRefuser(sequence, Math.max(0, target)),
     }
     // A shard copies a message before it releases the record, so it never pins a slab. The numbers of
     // peers are negative, since those of gateways are positive.
@@ -137,13 +138,15 @@ export class PeerLink {
     return this.waitingFrom < this.listeners.length
   }
 
-  /** Tells the senders of the next `count` forwarded messages what the peer has answered. */
-  answered(count: number, nack: boolean): void {
+  /** Tells the senders of the next `count` forwarded messages what the peer has answered: see Record.forwarded. */
+  answered(count: number, answer: number): void {
     for (let i = 0; i < count; i++) {
       const from = this.waitingFrom++
       const listener = this.listeners[from]
       if (listener === undefined) break
-      listener.answered(this.waitingSequences[from] as number, nack)
+      const sequence = this.waitingSequences[from] as number
+      if (answer > 1) listener.refusedBy?.(sequence, answer - 1)
+      listener.answered(sequence, answer !== 0)
     }
     // The answered front is cut off only when it is most of the arrays, so each entry is moved once
     // on average.

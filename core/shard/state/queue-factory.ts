@@ -1,29 +1,29 @@
 // Makes the queues of a shard, and gives them what they all share: memory, log, clock and timers.
 
-import { Record } from '../../shared/bus/wire.ts'
-import type { FieldTable } from '../../shared/message/value.ts'
-import type { DeduplicationSettings, QueueSettings } from '../../shared/queue-settings.ts'
-import type { QueueRecord } from '../../shared/topology/records.ts'
-import { isStored } from '../../shared/topology/records.ts'
-import { QueueIds } from '../dedup/queue-ids.ts'
-import type { Log } from '../log/log.ts'
-import { copyWithHeaders } from '../message/header-copy.ts'
-import type { MessageTable } from '../message/message-table.ts'
-import type { Consumer, ConsumerChannel, DeliveryTap } from '../queue/consumer.ts'
-import type { DeathSink } from '../queue/death.ts'
-import { DeliveryMemory } from '../queue/delivery-memory.ts'
-import type { Latencies } from '../queue/latencies.ts'
-import { MessageQueue } from '../queue/message-queue.ts'
-import type { Queue } from '../queue/queue.ts'
-import type { IdentifiedQueue, QueueContext } from '../queue/queue-context.ts'
-import { OffsetWriter } from '../stream/offset-writer.ts'
-import type { StreamContext } from '../stream/stream-queue.ts'
-import { StreamQueue } from '../stream/stream-queue.ts'
-import type { ShardClock } from '../time/clock.ts'
-import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
+import { Record } from '../../../shared/bus/wire.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import type { DeduplicationSettings, QueueSettings } from '../../../shared/queue-settings.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
+import { isStored } from '../../../shared/topology/records.ts'
+import { QueueIds } from '../../model/dedup/queue-ids.ts'
+import type { Log } from '../../model/log/log.ts'
+import type { UnloadedQueues } from '../../model/log/storage.ts'
+import { copyWithHeaders } from '../../model/message/header-copy.ts'
+import type { MessageTable } from '../../model/message/message-table.ts'
+import type { Consumer, ConsumerChannel, DeliveryTap } from '../../model/queue/consumer.ts'
+import type { DeathSink } from '../../model/queue/death.ts'
+import { DeliveryMemory } from '../../model/queue/delivery-memory.ts'
+import type { Latencies } from '../../model/queue/latencies.ts'
+import { MessageQueue } from '../../model/queue/message-queue.ts'
+import type { Queue } from '../../model/queue/queue.ts'
+import type { IdentifiedQueue, QueueContext } from '../../model/queue/queue-context.ts'
+import { OffsetWriter } from '../../model/stream/offset-writer.ts'
+import type { StreamContext } from '../../model/stream/stream-queue.ts'
+import { StreamQueue } from '../../model/stream/stream-queue.ts'
+import type { ShardClock } from '../../model/time/clock.ts'
+import type { TimerOwner, TimerWheel } from '../../model/time/timer-wheel.ts'
 import type { ShardChannel } from './connections.ts'
 import type { ShardState } from './shard-state.ts'
-import type { UnloadedQueues } from './storage.ts'
 
 /** Loading a queue takes about as long as the expiry of so many messages. */
 const loadCost = 20
@@ -36,6 +36,7 @@ export class QueueFactory implements QueueContext, StreamContext, TimerOwner, Un
   readonly queueMemoryBudget: number
   readonly trackedNamesMax: number
   readonly offsetWriter: OffsetWriter
+  readonly hold: StreamContext['hold']
   readonly clock: ShardClock
   readonly timers: TimerWheel
   readonly latencies: Latencies
@@ -63,6 +64,7 @@ export class QueueFactory implements QueueContext, StreamContext, TimerOwner, Un
     this.queueMemoryBudget = state.queueMemoryBudget
     this.trackedNamesMax = state.trackedNamesMax
     this.offsetWriter = new OffsetWriter(state)
+    this.hold = (stream, words, e, flags) => state.streamCopies.holdMessage(stream, words, e, flags)
     this.clock = state.clock
     this.timers = state.timers
     this.latencies = state.latencies
@@ -120,7 +122,7 @@ export class QueueFactory implements QueueContext, StreamContext, TimerOwner, Un
     return queue
   }
 
-  /** A policy has changed the settings of a queue. */
+  /** A policy or an alteration has changed the settings of a queue. */
   configure({ id, settings }: QueueRecord): void {
     const { counters, queues } = this.state
     const queue = settings.deduplication === undefined ? queues.loaded.get(id) : queues.get(id)
@@ -171,6 +173,17 @@ export class QueueFactory implements QueueContext, StreamContext, TimerOwner, Un
   /** See QueueContext. */
   readonly unused = (queue: Queue): void => {
     this.state.unusedQueues.push(queue)
+  }
+
+  /** See QueueContext. */
+  readonly lost = (id: number, messages: number): void => {
+    const record = this.state.topology.queuesById.get(id)
+    const fields = { code: 'data_damaged', vhost: record?.vhost.name, messages } as const
+    this.state.report(
+      'error',
+      `queue '${record?.name}': delayed messages could not be read back`,
+      fields,
+    )
   }
 
   /** See QueueContext. */

@@ -4,12 +4,13 @@
 // declared again. It is unique while one queue object lives, so each of these gets a random *epoch*. The *id*
 // of a message is the epoch and its position. A *mark* stands for all that waited at one moment.
 
-import type { MarkCondition } from '../../shared/bus/mark-condition.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import { levelOf, levelSpan } from '../log/log.ts'
-import { MessageQueue } from '../queue/message-queue.ts'
-import type { Queue } from '../queue/queue.ts'
-import { badRequest } from '../topology/refusals.ts'
+import type { MarkCondition } from '../../../shared/bus/mark-condition.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { levelOf, levelSpan } from '../../model/log/log.ts'
+import { MessageQueue } from '../../model/queue/message-queue.ts'
+import type { Queue } from '../../model/queue/queue.ts'
+import { waitingCount } from '../../model/queue/queue.ts'
+import { badRequest } from '../../model/topology/refusals.ts'
 
 /** The positions [from, to) of one priority level. */
 export interface Span {
@@ -32,25 +33,25 @@ type Random = () => number
 
 const epochs: WeakMap<Queue, string> = new WeakMap()
 
-export function markOf(queue: Queue, random: Random): QueueMark {
+export function queueMarkOf(queue: Queue, random: Random): QueueMark {
   const epoch = epochs.getOrInsertComputed(queue, () =>
     [random(), random()].map((half) => (half >>> 0).toString(36).padStart(7, '0')).join(''),
   )
   const spans = queue instanceof MessageQueue ? spansOf(queue) : []
-  return { epoch, published: queue.counts.published, ready: queue.readyCount(), spans }
+  return { epoch, published: queue.counts.published, ready: waitingCount(queue), spans }
 }
 
 /** Messages that consumers hold are mostly before the first one that waits, so spans leave them out. */
 function spansOf(queue: MessageQueue): Span[] {
+  const { levels, ready, retries } = queue.messages
   // Those that wait for a retry or for their group are in no list, and may be anywhere.
-  const areAllListed = queue.readyCount() === queue.messages.ready.size()
-  return queue.messages.levels
-    .lists()
-    .map((list) => {
-      const to = list.endPosition()
-      return { from: areAllListed ? list.firstPosition() : levelOf(to) * levelSpan, to }
-    })
-    .reverse()
+  const areAllListed = queue.readyCount() + (retries?.count() ?? 0) === ready.size()
+  const upTo = (to: number): Span => ({ from: levelOf(to) * levelSpan, to })
+  const spans = levels.lists().map((list) => {
+    const to = list.endPosition()
+    return areAllListed ? { from: list.firstPosition(), to } : upTo(to)
+  })
+  return levels.scheduled === undefined ? spans : [upTo(levels.scheduled.endPosition()), ...spans]
 }
 
 export function markText({ epoch, published, ready, spans }: QueueMark): string {
@@ -59,7 +60,7 @@ export function markText({ epoch, published, ready, spans }: QueueMark): string 
 }
 
 /** The mark in a text of `markText`. It is refused unless it is of this queue in its present epoch. */
-export function readMark(queue: Queue, text: string): QueueMark | Refusal {
+export function readQueueMark(queue: Queue, text: string): QueueMark | Refusal {
   const malformed = badRequest('mark is not one that the broker has given')
   if (!/^[0-9a-z]{14}(\.[0-9a-z]{1,11}\.[0-9a-z]{1,11}){1,257}$/.test(text)) return malformed
   const [epoch = '', ...words] = text.split('.')
@@ -68,21 +69,24 @@ export function readMark(queue: Queue, text: string): QueueMark | Refusal {
   const spans: Span[] = []
   for (let i = 0, above = Number.POSITIVE_INFINITY; i < ends.length; i += 2) {
     const [from, to] = ends.slice(i, i + 2) as [number, number]
-    const list = queue instanceof MessageQueue ? queue.messages.levels.at(from)?.list : undefined
+    if (!(queue instanceof MessageQueue)) return malformed
+    const { levels } = queue.messages
+    const list = levels.isScheduled(from) ? levels.scheduled : levels.at(from)?.list
     // A job must not reach messages that come after its permissions were checked.
-    if (list === undefined || from > to || to > list.endPosition() || to > above) return malformed
-    above = levelOf(from) * levelSpan
+    if (list === undefined || from > to || to > list.endPosition()) return malformed
+    if (levels.rankAt(from) >= above) return malformed
+    above = levels.rankAt(from)
     spans.push({ from, to })
   }
   return { epoch, published, ready, spans }
 }
 
-/** As `readMark`, for an act on all messages of the mark, which must not hit more than were counted. */
-export function readMarkToAct(queue: Queue, text: string): QueueMark | Refusal {
-  const mark = readMark(queue, text)
+/** As `readQueueMark`, for an act on all messages of the mark, which must not hit more than were counted. */
+export function readQueueMarkToAct(queue: Queue, text: string): QueueMark | Refusal {
+  const mark = readQueueMark(queue, text)
   if ('reason' in mark) return mark
   const later = queue.counts.published - mark.published
-  if (queue.readyCount() - later <= mark.ready) return mark
+  if (waitingCount(queue) - later <= mark.ready) return mark
   return changed('more messages wait than were counted, since consumers have given some back')
 }
 
@@ -92,10 +96,10 @@ export function deletionRefusal(
   { mark: text, withLater }: MarkCondition,
 ): Refusal | undefined {
   if (queue === undefined) return otherEpoch
-  const mark = readMark(queue, text)
+  const mark = readQueueMark(queue, text)
   if ('reason' in mark) return mark
   // A stream counts only what is committed, and keeps what it has delivered.
-  const isEmpty = queue instanceof MessageQueue && queue.readyCount() + queue.unackedCount === 0
+  const isEmpty = queue instanceof MessageQueue && waitingCount(queue) + queue.unackedCount === 0
   if (withLater || isEmpty || queue.counts.published === mark.published) return undefined
   return changed('further messages have come since the queue was counted')
 }

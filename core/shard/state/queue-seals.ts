@@ -4,10 +4,10 @@
 // Seals are not stored. In a cluster, the registry begins each link to a shard with the seals that it relies
 // on. So a new leader of the queue gets them, and those of a registry that has died end.
 
-import { MessageQueue } from '../queue/message-queue.ts'
-import type { Queue } from '../queue/queue.ts'
-import { StreamQueue } from '../stream/stream-queue.ts'
-import type { QueueSeal, QueueStats } from '../topology/decision.ts'
+import { MessageQueue } from '../../model/queue/message-queue.ts'
+import type { Queue } from '../../model/queue/queue.ts'
+import { StreamQueue } from '../../model/stream/stream-queue.ts'
+import type { QueueSeal, QueueStats } from '../../model/topology/decision.ts'
 import { RecentMap } from './recent-map.ts'
 
 /** A deleted queue is remembered only for the messages that were on their way to it. */

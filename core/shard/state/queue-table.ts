@@ -1,7 +1,7 @@
 // The queues of a shard, by their ids. A declared queue is loaded when it is first needed: a node may have
 // a hundred thousand that nobody uses, and each would cost memory, and time at every start.
 
-import type { Queue } from '../queue/queue.ts'
+import type { Queue } from '../../model/queue/queue.ts'
 import { QueueSeals } from './queue-seals.ts'
 
 export class QueueTable {

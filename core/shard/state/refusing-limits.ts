@@ -1,7 +1,7 @@
 // Remembers which limits have refused something lately, so that operators can be told.
 
-import type { Limit, LimitRefusals } from '../../shared/limit-names.ts'
-import { limitKey } from '../../shared/limit-names.ts'
+import type { Limit, LimitRefusals } from '../../../shared/limit-names.ts'
+import { limitKey } from '../../../shared/limit-names.ts'
 import { RecentMap } from './recent-map.ts'
 
 const limitsMax = 1000

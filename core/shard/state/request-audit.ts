@@ -1,11 +1,11 @@
 // Tells the audit log what clients change and what they are refused. Only a node with an audit log has this.
 
-import type { Audit, AuditEntry } from '../../shared/audit.ts'
-import { detailsOf } from '../../shared/audit.ts'
-import type { ControlOp, ShardEvent } from '../../shared/bus/control.ts'
-import type { Replies } from '../../shared/bus/replies.ts'
-import type { Reason, Refusal } from '../../shared/errors.ts'
-import { explanationOf } from '../../shared/errors.ts'
+import type { Audit, AuditEntry } from '../../../shared/audit.ts'
+import { detailsOf } from '../../../shared/audit.ts'
+import type { ControlOp, ShardEvent } from '../../../shared/bus/control.ts'
+import type { Replies } from '../../../shared/bus/replies.ts'
+import type { Reason, Refusal } from '../../../shared/errors.ts'
+import { explanationOf } from '../../../shared/errors.ts'
 import type { GatewayEnd, ShardConnection } from './connections.ts'
 
 const lackOfRights: readonly Reason[] = [

@@ -1,9 +1,9 @@
 // Keeps the counters of a shard's queues and exchanges in shared memory, where the HTTP API reads them.
 
-import type { ShardCounters as CounterMemories } from '../../shared/bus/mail.ts'
-import type { QueueSettings } from '../../shared/queue-settings.ts'
-import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
-import { clientProtocols } from '../../shared/statistics/client-protocols.ts'
+import type { ShardCounters as CounterMemories } from '../../../shared/bus/mail.ts'
+import type { QueueSettings } from '../../../shared/queue-settings.ts'
+import type { ClientProtocol } from '../../../shared/statistics/client-protocols.ts'
+import { clientProtocols } from '../../../shared/statistics/client-protocols.ts'
 import {
   bodySizes,
   ExchangeColumn,
@@ -14,12 +14,12 @@ import {
   protocolLayout,
   QueueColumn,
   queueLayout,
-} from '../../shared/statistics/columns.ts'
-import { CounterTable, createCounters } from '../../shared/statistics/counter-table.ts'
-import { deadLetterStrategies, queueKinds } from '../../shared/statistics/queue-kinds.ts'
-import { keepsDeadLetters } from '../queue/death.ts'
-import { createLatencyMemories } from '../queue/latencies.ts'
-import type { Queue } from '../queue/queue.ts'
+} from '../../../shared/statistics/columns.ts'
+import { CounterTable, createCounters } from '../../../shared/statistics/counter-table.ts'
+import { deadLetterStrategies, queueKinds } from '../../../shared/statistics/queue-kinds.ts'
+import { keepsDeadLetters } from '../../model/queue/death.ts'
+import { createLatencyMemories } from '../../model/queue/latencies.ts'
+import type { Queue } from '../../model/queue/queue.ts'
 
 /**
  * Queues of the node that have histograms of their own. These take 1 KB each, and the statistics of 100,000
@@ -70,6 +70,7 @@ export class RouteCounts {
 /** What queues have at the moment, and all of a kind together. */
 const addedGauges: readonly number[] = [
   QueueColumn.ready,
+  QueueColumn.delayed,
   QueueColumn.unacknowledged,
   QueueColumn.consumers,
   QueueColumn.readyBytes,
@@ -297,6 +298,7 @@ export class ShardCounters {
     values[row + QueueColumn.oldestArrival] = queue.oldestArrival()
     values[row + QueueColumn.headTimestamp] = queue.headTimestamp()
     this.count(row, kind, QueueColumn.ready, queue.readyCount())
+    this.count(row, kind, QueueColumn.delayed, queue.delayedCount())
     this.count(row, kind, QueueColumn.unacknowledged, queue.unackedCount)
     this.count(row, kind, QueueColumn.consumers, consumers.all.size)
     this.count(row, kind, QueueColumn.readyBytes, queue.readyBytes())

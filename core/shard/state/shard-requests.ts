@@ -5,18 +5,18 @@ import type {
   CommandName,
   CommandOf,
   OperatorCommand,
-} from '../../shared/bus/commands.ts'
-import { pack, unpack } from '../../shared/bus/control.ts'
-import { SlotTable } from '../../shared/bus/slot-table.ts'
-import { Record } from '../../shared/bus/wire.ts'
-import { forAll } from '../../shared/countdown.ts'
-import type { IdRange, UsedIds } from '../../shared/topology/id-range.ts'
+} from '../../../shared/bus/commands.ts'
+import { pack, unpack } from '../../../shared/bus/control.ts'
+import { SlotTable } from '../../../shared/bus/slot-table.ts'
+import { Record } from '../../../shared/bus/wire.ts'
+import { forAll } from '../../../shared/countdown.ts'
+import type { IdRange, UsedIds } from '../../../shared/topology/id-range.ts'
 import type {
   TopologyDescription,
   TopologySummary,
-} from '../../shared/topology/topology-catch-up.ts'
-import type { TopologyChange } from '../../shared/topology/topology-change.ts'
-import type { QueueSeal, QueueStats } from '../topology/decision.ts'
+} from '../../../shared/topology/topology-catch-up.ts'
+import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
+import type { QueueSeal, QueueStats } from '../../model/topology/decision.ts'
 import type { PeerLink } from './peer-link.ts'
 
 export type PeerOp =
@@ -61,9 +61,11 @@ export type PeerOp =
   | (TopologyDescription &
       UsedIds & {
         readonly peer: 'catchUp'
-        /** These replace all seals of the shard. A registry of an earlier version has none. */
-        readonly seals?: readonly QueueSeal[]
+        /** These replace all seals of the shard. */
+        readonly seals: readonly QueueSeal[]
       })
+  /** To the registry: see its op `queueSorted`. Reply: `{}`. */
+  | { readonly peer: 'queueSorted'; readonly queueId: number; readonly revision: number }
   /** Messages that must not arrive twice were lost with a link to another node, and are refused next. */
   | { readonly peer: 'outcomeUnknown' }
 
@@ -77,13 +79,11 @@ export interface QueueUnused {
   readonly ifAbandoned?: boolean
 }
 
-/**
- * To the registry of a cluster, with the id of an auto-delete queue: it has got its first consumer, or has none after a
- * takeover. Reply: `{}`. A registry of an earlier version answers too, and does nothing since it finds no `queue`.
- */
-export type OrphanOp =
-  | { readonly peer: 'queueUnused'; readonly consumed: number }
-  | { readonly peer: 'queueUnused'; readonly orphan: number }
+/** To the registry of a cluster: an auto-delete queue has got its first consumer, or has none after a takeover. Reply: `{}`. */
+export interface OrphanOp {
+  readonly peer: 'queueConsumed' | 'queueOrphaned'
+  readonly queue: number
+}
 
 export type PeerReply = Partial<QueueStats> & {
   readonly open?: boolean
@@ -113,12 +113,21 @@ export class ShardRequests {
   }
 
   /** Asks all `peers`, and calls `onAll` when the last one has answered, or at once if there are none. */
-  askAll(peers: readonly (PeerLink | undefined)[], op: PeerOp, onAll: () => void): void {
+  askAll(
+    peers: readonly (PeerLink | undefined)[],
+    op: PeerOp,
+    onAll: () => void,
+    onEach?: (shard: number) => void,
+  ): void {
     let payload: Uint8Array | undefined
     const askOne = (peer: PeerLink | undefined, done: () => void): void => {
       if (peer === undefined) return done()
       payload ??= pack(op)
-      peer.lane.control(Record.control, this.waiting.add(done), payload)
+      const onReply = (): void => {
+        onEach?.(peer.shard)
+        done()
+      }
+      peer.lane.control(Record.control, this.waiting.add(onReply), payload)
     }
     forAll(peers, askOne, onAll)
   }

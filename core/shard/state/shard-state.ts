@@ -1,40 +1,41 @@
 // The data of a shard: its messages, its queues, what is declared, and its links to gateways and other
 // shards. The parts of a shard that do the work all share this object; `Shard` builds them.
 
-import type { Audit } from '../../shared/audit.ts'
-import type { Arena } from '../../shared/bus/arena.ts'
-import type { RequestId, ShardEvent } from '../../shared/bus/control.ts'
-import { pack } from '../../shared/bus/control.ts'
-import { createNodeWords } from '../../shared/bus/link.ts'
-import type { ShardCounters as CounterMemories } from '../../shared/bus/mail.ts'
-import type { Answer, RequestName } from '../../shared/bus/replies.ts'
-import type { SlabReclaimer } from '../../shared/bus/slab-reclaimer.ts'
-import type { SlabWriter } from '../../shared/bus/slab-writer.ts'
-import { SlotTable } from '../../shared/bus/slot-table.ts'
-import { Record } from '../../shared/bus/wire.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import type { Refusal } from '../../shared/errors.ts'
-import type { WriteLog } from '../../shared/log.ts'
-import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
-import type { Grant } from '../../shared/topology/rights.ts'
-import { rightsOf } from '../../shared/topology/rights.ts'
-import { Topology } from '../../shared/topology/topology.ts'
-import type { TopologyDigests } from '../../shared/topology/topology-digests.ts'
-import type { IdJournal } from '../dedup/id-journal.ts'
-import { UnreadIds } from '../dedup/id-journal.ts'
-import type { DelayedMessages } from '../delay/delayed-messages.ts'
-import type { Log } from '../log/log.ts'
-import { EntryCopier } from '../message/entry-copier.ts'
-import type { MessageTable } from '../message/message-table.ts'
-import type { ReadSlabs } from '../message/read-slabs.ts'
-import type { DeliveryHolder } from '../queue/delivery-holder.ts'
-import { Latencies } from '../queue/latencies.ts'
-import type { Queue } from '../queue/queue.ts'
-import { bindingTables } from '../routing/binding-tables.ts'
-import { Router } from '../routing/router.ts'
-import type { StreamQueue } from '../stream/stream-queue.ts'
-import { ShardClock } from '../time/clock.ts'
-import { TimerWheel } from '../time/timer-wheel.ts'
+import type { Audit } from '../../../shared/audit.ts'
+import type { Arena } from '../../../shared/bus/arena.ts'
+import type { RequestId, ShardEvent } from '../../../shared/bus/control.ts'
+import { pack } from '../../../shared/bus/control.ts'
+import { createNodeWords } from '../../../shared/bus/link.ts'
+import type { ShardCounters as CounterMemories } from '../../../shared/bus/mail.ts'
+import type { Answer, RequestName } from '../../../shared/bus/replies.ts'
+import type { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
+import type { SlabWriter } from '../../../shared/bus/slab-writer.ts'
+import { SlotTable } from '../../../shared/bus/slot-table.ts'
+import { Record } from '../../../shared/bus/wire.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import type { WriteLog } from '../../../shared/log.ts'
+import type { ClientProtocol } from '../../../shared/statistics/client-protocols.ts'
+import type { Grant } from '../../../shared/topology/rights.ts'
+import { rightsOf } from '../../../shared/topology/rights.ts'
+import { Topology } from '../../../shared/topology/topology.ts'
+import type { TopologyDigests } from '../../../shared/topology/topology-digests.ts'
+import type { IdJournal } from '../../model/dedup/id-journal.ts'
+import { UnreadIds } from '../../model/dedup/id-journal.ts'
+import type { DelayedMessages } from '../../model/delay/delayed-messages.ts'
+import type { Log } from '../../model/log/log.ts'
+import { EntryCopier } from '../../model/message/entry-copier.ts'
+import type { MessageTable } from '../../model/message/message-table.ts'
+import type { ReadSlabs } from '../../model/message/read-slabs.ts'
+import type { ShardMemory } from '../../model/message/shard-memory.ts'
+import type { DeliveryHolder } from '../../model/queue/delivery-holder.ts'
+import { Latencies } from '../../model/queue/latencies.ts'
+import type { Queue } from '../../model/queue/queue.ts'
+import { bindingTables } from '../../model/routing/binding-tables.ts'
+import { Router } from '../../model/routing/router.ts'
+import type { StreamQueue } from '../../model/stream/stream-queue.ts'
+import { ShardClock } from '../../model/time/clock.ts'
+import { TimerWheel } from '../../model/time/timer-wheel.ts'
 import { AdditionAllowance } from './addition-allowance.ts'
 import { ClientWatch } from './client-watch.ts'
 import { CommitWaits } from './commit-waits.ts'
@@ -46,10 +47,12 @@ import { OpenCounts } from './open-counts.ts'
 import type { PeerLink } from './peer-link.ts'
 import { createRateMemory, PublishRates } from './publish-rates.ts'
 import { QueueTable } from './queue-table.ts'
+import { RecentHistories } from './recent-histories.ts'
 import { RecentMap } from './recent-map.ts'
 import { RequestAudit } from './request-audit.ts'
 import { ShardCounters } from './shard-counters.ts'
-import type { ShardMemory } from './shard-memory.ts'
+import { StreamCopies } from './stream-copies.ts'
+import { SystemOutbox } from './system-outbox.ts'
 
 /** The next connection of a user whose scope is forgotten gets a new one. */
 const scopesKept = 4096
@@ -73,6 +76,7 @@ export interface ShardStateOptions {
   readonly report?: WriteLog | undefined
   readonly loginRules?: Config | undefined
   readonly audit?: Audit | undefined
+  readonly systemExchanges?: Config | undefined
   /** The memory of createRateMemory. Without it, publish rates hold for this shard alone. */
   readonly rates?: SharedArrayBuffer | undefined
   /** Without it, nobody reads what the shard counts. */
@@ -103,6 +107,7 @@ export class ShardState implements ShardMemory {
   readonly copier: EntryCopier
   /** The messages that exchanges delay on this shard, by the id of the exchange. */
   readonly delayed: Map<number, DelayedMessages>
+  readonly histories: RecentHistories
   readonly topology: Topology
   readonly router: Router
   /** Returns the next random number, from 0 to 2^32 - 1. */
@@ -128,6 +133,7 @@ export class ShardState implements ShardMemory {
   readonly granted: ShardChannel[]
   /** Streams that have grown, so the gateways that read them have to be told. */
   readonly advancedStreams: Set<StreamQueue>
+  readonly streamCopies: StreamCopies
   /** Queues that have to be deleted, since nobody uses them. */
   readonly unusedQueues: Queue[]
   /**
@@ -148,6 +154,7 @@ export class ShardState implements ShardMemory {
   readonly rates: PublishRates
   readonly counters: ShardCounters
   readonly clients: ClientWatch
+  readonly outbox: SystemOutbox | undefined
   readonly latencies: Latencies
   /** See NodeWord. */
   readonly nodeWords: Int32Array
@@ -174,6 +181,7 @@ export class ShardState implements ShardMemory {
     this.timers = new TimerWheel()
     this.copier = new EntryCopier(this.arena, this.slabs)
     this.delayed = new Map()
+    this.histories = new RecentHistories(this.messages)
     this.topology = new Topology(bindingTables, { digests: options.digests, isCopy: true })
     this.router = new Router(options.random)
     this.random = options.random
@@ -188,6 +196,7 @@ export class ShardState implements ShardMemory {
     this.dirtyChannels = []
     this.granted = []
     this.advancedStreams = new Set()
+    this.streamCopies = new StreamCopies(this)
     this.unusedQueues = []
     this.justRecovered = false
     this.unreadIds = new UnreadIds()
@@ -198,7 +207,8 @@ export class ShardState implements ShardMemory {
     this.audit = options.audit && new RequestAudit(options.audit)
     this.rates = new PublishRates(options.rates ?? createRateMemory())
     this.counters = new ShardCounters(options.counters)
-    this.clients = new ClientWatch(this.event)
+    this.clients = new ClientWatch(this)
+    this.outbox = options.systemExchanges && new SystemOutbox(this, options.systemExchanges)
     this.latencies = new Latencies(this.clock, options.counters)
     this.nodeWords = new Int32Array(options.nodeWords ?? createNodeWords())
     this.copyLimit = new CopyLimit(this, options.alarmCopiesMax ?? Number.POSITIVE_INFINITY)
@@ -221,8 +231,8 @@ export class ShardState implements ShardMemory {
   setGrant(connection: ShardConnection, grant: Grant | undefined): void {
     const { protocol, user, vhost } = connection
     connection.rights = grant && rightsOf(grant)
-    connection.scope =
-      grant === undefined ? this.scopeOf(user, vhost.id, protocol) : ++this.lastScope
+    const isOrdinary = grant === undefined && connection.arrival === undefined
+    connection.scope = isOrdinary ? this.scopeOf(user, vhost.id, protocol) : ++this.lastScope
     for (const channel of connection.channels) channel.lastRoute = undefined
   }
 

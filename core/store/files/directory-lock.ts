@@ -18,7 +18,7 @@ export const lockNames: readonly string[] = [socketName, fileName]
  */
 const answerMs = 500
 
-/** Hands over the clients of the lock's socket, after they were told the process number (see core/backup/). */
+/** Hands over the clients of the lock's socket, after they were told the process number (see core/node/backup/). */
 export type ServeClients = (onClient: (socket: Socket) => void) => void
 
 export interface HeldLock {
@@ -46,7 +46,7 @@ export type LockOutcome = HeldLock | Busy | Unsupported
 export async function lockDirectory(dir: string): Promise<LockOutcome> {
   const lock = lockFile(join(dir, fileName))
   if (lock.kind === 'unsupported') return lock
-  // Earlier versions have only the socket.
+  // A running broker of release 7094209 or 7c31f837 has only the socket.
   const owner = await ask(connectToOwner(dir))
   if (lock.kind === 'busy' || owner !== 'dead') {
     if (lock.kind === 'locked') lock.release()
@@ -114,7 +114,8 @@ function listen(path: string): Promise<Server> {
 function ask(socket: Socket): Promise<number | 'silent' | 'dead'> {
   return new Promise((resolve) => {
     let text = ''
-    socket.setTimeout(answerMs, () => socket.destroy())
+    // If this process stalls, an earlier timer would fire before the refusal that says that nobody is there.
+    socket.once('connect', () => socket.setTimeout(answerMs, () => socket.destroy()))
     socket.on('data', (chunk: Buffer) => {
       text += chunk.toString('latin1')
       if (text.endsWith('\n')) socket.destroy()

@@ -5,14 +5,14 @@ import { dirname } from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { Disk } from './disk.ts'
 
-const markBytes = 20
+const rangeBytes = 20
 
-export type MarkedRange = readonly [first: number, last: number]
+export type FileRange = readonly [first: number, last: number]
 
-export function readMark(disk: Disk, path: string): MarkedRange | undefined {
-  const bytes = Buffer.alloc(markBytes)
+export function readFileRange(disk: Disk, path: string): FileRange | undefined {
+  const bytes = Buffer.alloc(rangeBytes)
   try {
-    withFile(disk, path, false, (fd) => disk.read(fd, bytes, 0, markBytes, 0))
+    withFile(disk, path, false, (fd) => disk.read(fd, bytes, 0, rangeBytes, 0))
   } catch {
     return undefined
   }
@@ -21,14 +21,19 @@ export function readMark(disk: Disk, path: string): MarkedRange | undefined {
 }
 
 /** False if the disk refuses. It needs no sync if the old numbers would only say less. */
-export function writeMark(disk: Disk, path: string, range: MarkedRange, isSynced = false): boolean {
-  const bytes = Buffer.alloc(markBytes)
+export function writeFileRange(
+  disk: Disk,
+  path: string,
+  range: FileRange,
+  isSynced = false,
+): boolean {
+  const bytes = Buffer.alloc(rangeBytes)
   bytes.writeDoubleLE(range[0], 0)
   bytes.writeDoubleLE(range[1], 8)
   bytes.writeUInt32LE(crc32(bytes.subarray(0, 16)), 16)
   try {
     withFile(disk, path, true, (fd) => {
-      disk.write(fd, bytes, markBytes, 0)
+      disk.write(fd, bytes, rangeBytes, 0)
       if (!isSynced || disk.keepsOrder === true) return
       disk.sync(fd)
       disk.syncFolder(dirname(path))

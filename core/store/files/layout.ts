@@ -64,7 +64,7 @@ export function segmentFolder(shardFolder: string): string {
   return join(shardFolder, 'segments')
 }
 
-/** A file in `replicaFiles`, which core/failover/succession.ts describes. */
+/** A file in `replicaFiles`, which core/cluster/failover/succession.ts describes. */
 export const lostLinksName = 'lost-links'
 
 /** The streams of one shard. */

@@ -1,5 +1,5 @@
 // Where the threads of a broker write: to the local disk, or on the leader of a cluster to the disks of all
-// nodes. The code for that (core/replica/) is loaded by its path, so a single node does not load it.
+// nodes. The code for that (core/cluster/replica/) is loaded by its path, so a single node does not load it.
 
 import { createRequire } from 'node:module'
 import { getEnvironmentData } from 'node:worker_threads'

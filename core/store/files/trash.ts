@@ -5,6 +5,7 @@ import { randomUUID } from 'node:crypto'
 import { existsSync, lstatSync } from 'node:fs'
 import { lstat, mkdir, readdir, rmdir, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
+import { backoffMs } from '../../../shared/backoff.ts'
 import type { Log } from '../../../shared/log.ts'
 import type { Disk } from './disk.ts'
 
@@ -55,7 +56,7 @@ export class Trash {
       if (movedName.test(name)) this.remove(join(folder, name))
   }
 
-  remove(path: string, retryMs: number = firstRetryMs): void {
+  remove(path: string, failures = 0): void {
     this.emptied = this.emptied
       .then(async () => removeOneByOne(path, (await lstat(path)).isDirectory()))
       .catch((error: Error) => {
@@ -63,7 +64,8 @@ export class Trash {
         const text =
           'deleted data still takes disk space, and this node will try again to remove it'
         this.log.warn(text, { reason: error.message })
-        setTimeout(() => this.remove(path, Math.min(4 * retryMs, longestRetryMs)), retryMs).unref()
+        const retryMs = backoffMs(firstRetryMs, 2 * failures, longestRetryMs)
+        setTimeout(() => this.remove(path, failures + 1), retryMs).unref()
       })
   }
 }

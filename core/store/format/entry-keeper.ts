@@ -4,8 +4,8 @@
 import type { Arena } from '../../../shared/bus/arena.ts'
 import type { SlabWriter } from '../../../shared/bus/slab-writer.ts'
 import { entryWords } from '../../../shared/bus/wire.ts'
-import { EntryCopier } from '../../message/entry-copier.ts'
-import type { MessageTable } from '../../message/message-table.ts'
+import { EntryCopier } from '../../model/message/entry-copier.ts'
+import type { MessageTable } from '../../model/message/message-table.ts'
 import { messageFlagsOf } from './wal-format.ts'
 
 /**

@@ -1,5 +1,5 @@
 // The records of a feed: the log of a replicated shard on its way to all members of a cluster (see
-// core/cluster/README.md). A record is a block of ops, or a fence, by which a member says that it
+// docs/internals/cluster.md). A record is a block of ops, or a fence, by which a member says that it
 // leads from here on.
 //
 //   record   +0 magic "WRF1"    +4 size in bytes    +8 CRC-32 of what follows, from the cluster's

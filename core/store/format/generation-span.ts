@@ -1,6 +1,6 @@
 // The range of positions that one generation of the log holds of each queue.
 
-import { levelSpan } from '../../log/log.ts'
+import { levelSpan } from '../../model/log/log.ts'
 import type { DeadPositions } from './dead-positions.ts'
 import { levelKey, queueOfKey } from './wal-queue.ts'
 

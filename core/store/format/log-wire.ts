@@ -43,8 +43,8 @@ export const StreamRecord = {
   /** [1] stream [2] flags [3..9] entry, extents */
   entry: 32,
   /**
-   * [1] stream [2] body bytes left out [3] entries [4] messages [5] writer, 0: none [6..7] sequence
-   * [8..14] entry (see Record.streamPublish)
+   * [1] stream [2] body bytes left out [3] entries [4] messages [5] writer (see StreamLog.appendBatch)
+   * [6..7] sequence [8..14] entry (see Record.streamPublish)
    */
   batch: 33,
   /** The stream was opened, or has new settings. [1] stream, then `streamSettingWords` words */
@@ -57,13 +57,15 @@ export const StreamRecord = {
   deleted: 37,
   /** [1] stream [2] bytes of the name, and these */
   offsetRemoved: 38,
+  /** [1] stream [2..3] last publishing id [4] bytes of the reference, and these */
+  sequence: 39,
 } as const
 
 /**
  * Words of a stream's settings: limit in bytes (2 words, both -1 if there is none), age limit in ms
- * (2, likewise), size of segments (2), size of filters (1).
+ * (2, likewise), size of segments (2), size of filters (1), initial offset (2).
  */
-export const streamSettingWords = 7
+export const streamSettingWords = 9
 export const streamEntryAt = 3
 export const streamBatchEntryAt = 8
 

@@ -33,7 +33,7 @@
 //   settle bits   queue, position, then 32 words, a bit for each of the 1024 positions from there:
 //                 where it is 0 the position is settled
 //   mark          queue, position, word: the delivery history of a message (see
-//                 core/log/delivery-history.ts); it replaces an earlier one
+//                 core/model/log/delivery-history.ts); it replaces an earlier one
 //   annotate      queue, position, bytes, then so many bytes of a header table, padded to 4:
 //                 headers that consumers have added to a message; it replaces an earlier one
 //   queue deleted queue
@@ -126,8 +126,6 @@ export const segmentWords = 3
 export const trackingWords = 2
 export const deliveredWords = 4
 export const runWords = 11
-/** Words of a run op in segments of older versions, which did not count bytes. */
-export const shortRunWords = 9
 export const expiriesHeadWords = 6
 export const markWords = 5
 export const annotateHeadWords = 5

@@ -1,8 +1,8 @@
 // What the store knows of one durable queue, or of one priority level of it.
 
-import { AliveSet } from '../../log/alive-set.ts'
-import type { BacklogOwner, QueueLog } from '../../log/log.ts'
-import { levelOf, levelSpan } from '../../log/log.ts'
+import { AliveSet } from '../../model/log/alive-set.ts'
+import type { BacklogOwner, QueueLog } from '../../model/log/log.ts'
+import { levelOf, levelSpan } from '../../model/log/log.ts'
 import type { MessageParts } from './message-parts.ts'
 import type { RunIndex } from './run-index.ts'
 

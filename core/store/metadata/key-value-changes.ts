@@ -1,5 +1,5 @@
 // The rows that a change of the key-value store writes. In a cluster, these include its receipt
-// (core/failover/receipts.ts).
+// (core/cluster/failover/receipts.ts).
 
 import { hash } from 'node:crypto'
 import type { OpOf, Receipt } from '../../../shared/bus/control.ts'

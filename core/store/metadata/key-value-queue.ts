@@ -9,6 +9,15 @@ import type { KeyValueRead, KeyValueWrite, MetadataReport } from './metadata-mai
 
 type Question = { readonly request: number; readonly op: KeyValueOp }
 
+/** Rows that bring the store into its present form. */
+export interface Migration {
+  readonly rows: Uint8Array
+  /** If not, they wait for the first write, so that a full disk holds up no reads. */
+  readonly changesAnswers: boolean
+}
+
+type Migrate = (store: KeyValueStore) => Migration | undefined
+
 /** Only plain writes still join a transaction that has taken so long, or whose answers have so many bytes. */
 const groupMs = 20
 const groupAnswerBytes = 1024 * 1024
@@ -20,8 +29,18 @@ export class KeyValueQueue {
   private readonly waiting: (KeyValueWrite | Question)[] = []
   /** The outcome of the last transaction. Nobody may hear of it until its changes are replicated. */
   private untold: readonly MetadataReport[] = []
+  /** Until the first request. */
+  private migrate: Migrate | undefined
+  /** Until the first transaction. */
+  private migration: Migration | undefined
 
-  constructor(store: KeyValueStore, tell: (report: MetadataReport) => void, now: () => number) {
+  constructor(
+    store: KeyValueStore,
+    tell: (report: MetadataReport) => void,
+    now: () => number,
+    migrate?: Migrate,
+  ) {
+    this.migrate = migrate
     this.store = store
     this.tell = tell
     this.now = now
@@ -46,10 +65,14 @@ export class KeyValueQueue {
       this.untold = []
       const [first] = waiting
       if (first === undefined) return
-      this.untold =
-        'op' in first && isRead(first.op)
-          ? [this.answer(first)]
-          : store.transact(() => this.runGroup())
+      this.migration ??= this.migrate?.(store)
+      this.migrate = undefined
+      if ('op' in first && isRead(first.op) && !this.migration?.changesAnswers)
+        this.untold = [this.answer(first)]
+      else {
+        this.untold = store.transact(() => this.runGroup())
+        this.migration = undefined
+      }
       waiting.splice(0, this.untold.length)
     }
   }
@@ -59,6 +82,7 @@ export class KeyValueQueue {
     const reports: MetadataReport[] = []
     const deadline = this.now() + groupMs
     let answerBytes = 0
+    if (this.migration !== undefined) this.store.write(this.migration.rows)
     for (const next of this.waiting) {
       if ('rows' in next) {
         this.store.write(next.rows)

@@ -17,7 +17,6 @@ export interface KeyValueRows {
   readonly rows: (readonly [key: Buffer, value: Buffer])[]
   readonly next: Buffer | null
   readonly sizes?: readonly number[]
-  readonly isTooLarge?: true
   readonly largeKey?: Buffer
 }
 
@@ -118,7 +117,7 @@ class Scan {
     const { from, prefix, rows } = this
     const last = rows.at(-1)
     if (last !== undefined) return { rows, next: Buffer.concat([prefix, last[0]]) }
-    return { rows, next: from, isTooLarge: true, largeKey: from.subarray(prefix.length) }
+    return { rows, next: from, largeKey: from.subarray(prefix.length) }
   }
 
   /**

@@ -32,9 +32,10 @@ import type {
   LimitsChange,
   ParameterChange,
   PolicyChange,
+  QueueAltered,
   TopologyChange,
 } from '../../../shared/topology/topology-change.ts'
-import { bindingChange } from '../../../shared/topology/topology-copy.ts'
+import { bindingChange, queueDeclared } from '../../../shared/topology/topology-copy.ts'
 import type { RowBatch } from './row-batch.ts'
 
 /** What a row says: a declaration, or a fact about the node itself. */
@@ -91,6 +92,8 @@ export function collectRows(topology: Topology, change: TopologyChange, batch: R
     case 'queueDeclared':
       if (isStored(change)) put(batch, key(Kind.queue, change.vhost, change.name), change)
       return
+    case 'queueAltered':
+      return collectAlteredRow(topology, change, batch)
     case 'queuePaused':
       return collectPauseRow(topology, change, batch)
     case 'queueDeleted':
@@ -111,6 +114,14 @@ export function collectRows(topology: Topology, change: TopologyChange, batch: R
     default:
       return collectAccessRows(topology, change, batch)
   }
+}
+
+/** The declaration is written again, in one row, so a crash leaves the old one or the new. */
+function collectAlteredRow(topology: Topology, change: QueueAltered, batch: RowBatch): void {
+  const queue = vhostOf(topology, change.vhost).queues.get(change.name)
+  if (queue === undefined || !isStored(queue)) return
+  const row = { ...queueDeclared(queue), ...change, change: 'queueDeclared' } as const
+  put(batch, key(Kind.queue, change.vhost, change.name), row)
 }
 
 /** The key of this row begins with that of the queue, so it is read after the queue. */
@@ -163,7 +174,7 @@ export function collectNodeRow(
   put(batch, key(Kind.node, row.change), row)
 }
 
-/** A version that knows only the first range reads that it is used up, and so gives no id out twice. */
+/** Release 7c31f837 knows only the first range. It reads that it is used up, and so gives no id out twice. */
 export function collectIdRow({ lastId, renewed }: UsedIds, batch: RowBatch): void {
   const ids = renewed === undefined ? { id: lastId } : { id: idMax, renewed }
   collectNodeRow({ change: 'lastId', ...ids }, batch)

@@ -7,12 +7,13 @@ import { assert } from '../../../shared/assert.ts'
 import { Doorbell } from '../../../shared/bus/doorbell.ts'
 import { NodeWord } from '../../../shared/bus/link.ts'
 import type { CollectMail, PauseMail, ThreadReport } from '../../../shared/bus/mail.ts'
-import { collectForMemoryAlarm } from '../../../shared/garbage.ts'
+import { collectAsAsked } from '../../../shared/system/garbage.ts'
 import { nodeDisk } from '../files/disk.ts'
 import { keyValueFolder, metadataFolder } from '../files/layout.ts'
 import type { Preloading, RowLog } from '../files/thread-storage.ts'
 import { openThreadStorage } from '../files/thread-storage.ts'
 import { WritePause } from '../files/write-pause.ts'
+import { migrateMqttRows } from '../migrations/mqtt-rows.ts'
 import { KeyValueQueue } from './key-value-queue.ts'
 import { KeyValueStore } from './key-value-store.ts'
 import type { KeptMetadata } from './metadata.ts'
@@ -58,7 +59,7 @@ const bell = new Doorbell(bellMemory)
 /** Batches of metadata that were handed over and are not on disk yet. */
 let waiting: MetadataWrite[] = []
 const keyValues = new KeyValueStore(dataDir, cluster?.openRows('keyed'))
-const keyValueQueue = new KeyValueQueue(keyValues, tell, () => performance.now())
+const keyValueQueue = new KeyValueQueue(keyValues, tell, () => performance.now(), migrateMqttRows)
 const replicated = cluster && awaitLead(cluster.openRows('metadata'), cluster.openPreloading())
 let planned: NodeJS.Immediate | undefined
 let retry: NodeJS.Timeout | undefined
@@ -185,7 +186,7 @@ function serve(opened: KeptMetadata): void {
   })
   main.on('message', (mail: CollectMail | PauseMail | { readonly mail: 'stop' }) => {
     if (mail.mail === 'pause') new WritePause(mail.memory).wait()
-    else if (mail.mail === 'collectGarbage') collectForMemoryAlarm()
+    else if (mail.mail === 'collectGarbage') collectAsAsked(mail)
     else void stop(opened)
   })
   // What a broker that was killed has left in the journal.

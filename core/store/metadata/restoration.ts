@@ -7,9 +7,9 @@ import { fieldOf } from '../../../shared/message/value.ts'
 import type { IdRange } from '../../../shared/topology/id-range.ts'
 import { compilePattern } from '../../../shared/topology/name-matcher.ts'
 import { delaysByItself } from '../../../shared/topology/policy-assignment.ts'
-import { isFixed } from '../../../shared/topology/topology-catch-up.ts'
+import { isFixed, updateTo } from '../../../shared/topology/topology-catch-up.ts'
 import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
-import { exchangeTypeOf } from '../../routing/exchange-types.ts'
+import { exchangeTypeOf } from '../../model/routing/exchange-types.ts'
 import { decodeRow, packedRow } from './metadata-rows.ts'
 
 /** Used in place of a shard's number if each shard may have messages. */
@@ -84,7 +84,8 @@ export class Restorer {
     const row = this.read(key, value)
     if (row === undefined) return
     if (isFixed(row)) this.found.damaged.push(`a row says '${row.change}' for the second time`)
-    else if (row.change === 'vhostAdded') sink(pack({ ...row, change: 'vhostChanged' }))
+    else if (row.change === 'vhostAdded' || row.change === 'queueDeclared')
+      sink(pack(updateTo(row)))
     else this.add(key, value, sink)
   }
 

@@ -153,7 +153,9 @@ function sayUnknown(path: string, shards: number, findings: Findings): void {
       findings.problem(`${join(path, name)}: there are ${shards} shards, numbered from 0`)
     } else if (
       shard === undefined &&
-      !/^(?:node\.json|clean-stop|(metadata|keyed|journal)(-begun)?|local-token|lock.*)$/.test(name)
+      !/^(?:node\.json|clean-stop|(metadata|keyed|journal)(-begun)?|local-token|log|scratch|lock.*)$/.test(
+        name,
+      )
     ) {
       findings.note(`${join(path, name)}: not a part of the data directory`)
     }

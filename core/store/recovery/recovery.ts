@@ -1,5 +1,5 @@
 // Reads the write-ahead log at a start, from its first file to its last, and replays it. This is
-// what it can find (test/core/store/recovery/recovery.test.ts damages files for each row):
+// what it can find (test/core/store/recovery/recovery.long.test.ts damages files for each row):
 //
 //   what is found                            what it means                what is done
 //   zeros, or a block from before the file   the log ends here            nothing
@@ -28,8 +28,8 @@
 import { dirname, join } from 'node:path'
 import type { Disk } from '../files/disk.ts'
 import { isNoSpace } from '../files/disk.ts'
+import { readFileRange } from '../files/file-range.ts'
 import { logMark } from '../files/layout.ts'
-import { readMark } from '../files/number-mark.ts'
 import { BlockReader } from '../format/block-reader.ts'
 import {
   blockAlign,
@@ -154,7 +154,7 @@ export class WalRecovery {
     const { disk, folder } = this.place
     const { files, last } = listWal(disk, folder)
     if (files.length === 0 && hasBegun(disk, folder)) this.note('gone', 1, 0, 0, undefined)
-    const [, newest] = readMark(disk, logMark(dirname(folder))) ?? [0, 0]
+    const [, newest] = readFileRange(disk, logMark(dirname(folder))) ?? [0, 0]
     if (files.length > 0 && newest > last) this.note('last gone', newest, 0, 0, undefined)
     for (const file of files) this.readFile(file, file === files.at(-1))
     this.cut()

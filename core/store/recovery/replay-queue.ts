@@ -2,9 +2,9 @@
 // ordered by position.
 
 import { noDoubles, noInts } from '../../../shared/bytes/empty.ts'
-import { AliveSet } from '../../log/alive-set.ts'
-import { DeliveryHistory } from '../../log/delivery-history.ts'
-import type { SizedSpan } from '../../log/log.ts'
+import { AliveSet } from '../../model/log/alive-set.ts'
+import { DeliveryHistory } from '../../model/log/delivery-history.ts'
+import type { SizedSpan } from '../../model/log/log.ts'
 import type { MessageKeeper } from '../format/entry-keeper.ts'
 import type { Run } from '../segments/segment-writer.ts'
 import { ReplayExpiries } from './replay-expiries.ts'

@@ -2,7 +2,7 @@
 // in which they were written. Messages of queues that no longer exist are counted and left out.
 
 import { joinWords } from '../../../shared/bytes/words.ts'
-import { levelOf, levelSpan } from '../../log/log.ts'
+import { levelOf, levelSpan } from '../../model/log/log.ts'
 import type { MessageKeeper } from '../format/entry-keeper.ts'
 import type { Expiries } from '../format/expiries.ts'
 import { MessageParts } from '../format/message-parts.ts'

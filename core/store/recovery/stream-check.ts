@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { Disk } from '../files/disk.ts'
+import { readFileRange } from '../files/file-range.ts'
 import { streamFolder, streamMark, streamMarksFolder, streamsFolder } from '../files/layout.ts'
-import { readMark } from '../files/number-mark.ts'
 import type { StoredQueue } from '../metadata/restoration.ts'
 import { indexPath, segmentBases, segmentPath } from '../streams/stream-files.ts'
 import type { StreamGap } from '../streams/stream-gaps.ts'
@@ -52,7 +52,10 @@ function titleOf({ name, vhost }: StoredQueue): string {
 /** Checks one stream. Returns the number of its segments. */
 function checkStream(disk: Disk, shard: string, queue: StoredQueue, findings: Findings): number {
   const [folder, title] = [streamFolder(shard, queue.id), titleOf(queue)]
-  const [all, marked] = [segmentBases(disk, folder), readMark(disk, streamMark(shard, queue.id))]
+  const [all, marked] = [
+    segmentBases(disk, folder),
+    readFileRange(disk, streamMark(shard, queue.id)),
+  ]
   const bases = all.slice(revivedSegments(all, marked).length)
   const sayGap = (gap: StreamGap): void =>
     findings.missing(`${title}: ${describeGap(gap)} are missing`)

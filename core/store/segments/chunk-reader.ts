@@ -4,7 +4,7 @@
 import type { Arena } from '../../../shared/bus/arena.ts'
 import type { SlabWriter } from '../../../shared/bus/slab-writer.ts'
 import { joinWords } from '../../../shared/bytes/words.ts'
-import type { MessageTable } from '../../message/message-table.ts'
+import type { MessageTable } from '../../model/message/message-table.ts'
 import { BlockReader } from '../format/block-reader.ts'
 import { EntryKeeper } from '../format/entry-keeper.ts'
 import { MessageParts } from '../format/message-parts.ts'

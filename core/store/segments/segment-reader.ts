@@ -19,7 +19,6 @@ import {
   segmentBlockBytes,
   segmentId,
   settledMarkSuffix,
-  shortRunWords,
   targetCountOf,
   targetWordsOf,
   timedTargetWords,
@@ -132,14 +131,13 @@ function readIndex(reader: BlockReader): SegmentIndex | undefined {
         continue
       }
       if (type !== Op.run) return undefined
-      const short = (words[w] as number) >>> 8 === shortRunWords
       runs.push({
         queue: words[w + 1] as number,
         from: joinWords(words[w + 2] as number, words[w + 3] as number),
         to: joinWords(words[w + 4] as number, words[w + 5] as number),
         count: words[w + 6] as number,
         offset: joinWords(words[w + 7] as number, words[w + 8] as number),
-        bytes: short ? 0 : joinWords(words[w + 9] as number, words[w + 10] as number),
+        bytes: joinWords(words[w + 9] as number, words[w + 10] as number),
       })
     }
   }

@@ -8,11 +8,11 @@ import type { Doorbell } from '../../../shared/bus/doorbell.ts'
 import type { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 import { SlotTable } from '../../../shared/bus/slot-table.ts'
 import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
-import type { AliveSet } from '../../log/alive-set.ts'
-import type { SomeSink } from '../../log/log.ts'
-import { levelOf } from '../../log/log.ts'
-import type { MessageTable } from '../../message/message-table.ts'
-import type { ReadSlabs } from '../../message/read-slabs.ts'
+import type { AliveSet } from '../../model/log/alive-set.ts'
+import type { SomeSink } from '../../model/log/log.ts'
+import { levelOf } from '../../model/log/log.ts'
+import type { MessageTable } from '../../model/message/message-table.ts'
+import type { ReadSlabs } from '../../model/message/read-slabs.ts'
 import {
   LogReply,
   LogRequest,

@@ -1,8 +1,8 @@
 // Reads single messages of a queue that are on disk only, while the queue itself may be reading
 // elsewhere. To `Segments` this is a queue of its own, in which only the wanted messages are alive.
 
-import type { AliveSet } from '../../log/alive-set.ts'
-import type { BacklogOwner, SomeSink } from '../../log/log.ts'
+import type { AliveSet } from '../../model/log/alive-set.ts'
+import type { BacklogOwner, SomeSink } from '../../model/log/log.ts'
 
 export class SingleReads implements BacklogOwner {
   readonly history: undefined

@@ -7,8 +7,9 @@ import type { Arena } from '../../../shared/bus/arena.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
 import { BloomWriter } from '../../../shared/stream/bloom.ts'
 import { chunkHeaderBytes, TrackingType } from '../../../shared/stream/chunk.ts'
+import { readCopyHead } from '../../../shared/stream/copy.ts'
 import type { PublishingId } from '../../../shared/stream/publishing-id.ts'
-import { EntrySource } from '../../message/entry-source.ts'
+import { EntrySource } from '../../model/message/entry-source.ts'
 import { checksumRecordBytes, sealTrailer, trackingRecord } from './stream-tracking.ts'
 import type { StreamWriter } from './stream-writer.ts'
 
@@ -99,6 +100,31 @@ export class ChunkBuilder {
   // HOT: once per batch published by a stream client
   /** Adds entries as they are: see StreamLog.appendBatch. */
   addBatch(words: Int32Array, e: number, skipped: number, entries: number, records: number): void {
+    this.addData(words, e, skipped, entries, records)
+    this.addFilters(
+      this.arena.slab(words[e] as number),
+      words[e + 1] as number,
+      words[e + 4] as number,
+    )
+  }
+
+  /** Appends a chunk of the old broker of a migration. Its filter values are not known, so it matches all. */
+  addCopy(words: Int32Array, e: number, entries: number, records: number): void {
+    const head = readCopyHead(this.arena.slab(words[e] as number), words[e + 1] as number)
+    this.end()
+    if (head.place !== undefined) this.writer?.skipTo(head.place.offset, head.place.time)
+    this.addData(words, e, 0, entries, records)
+    if (head.hasFilter) this.bloom.addAll()
+    this.end(head.place?.time)
+  }
+
+  private addData(
+    words: Int32Array,
+    e: number,
+    skipped: number,
+    entries: number,
+    records: number,
+  ): void {
     const headSize = words[e + 4] as number
     const bodySize = words[e + 5] as number
     const size = bodySize - skipped
@@ -110,7 +136,6 @@ export class ChunkBuilder {
     this.at += size
     this.entries += entries
     this.records += records
-    this.addFilters(this.arena.slab(words[e] as number), words[e + 1] as number, headSize)
   }
 
   /** Notes the last publishing id of a publisher, for the trailer of the chunk. */
@@ -120,8 +145,8 @@ export class ChunkBuilder {
     if (this.sequences.size >= publishersMax) this.end()
   }
 
-  /** Appends the gathered messages to the stream as a chunk. */
-  end(): void {
+  /** Appends the gathered messages to the stream as a chunk. Only a copied one has its `time`. */
+  end(time?: number): void {
     const { writer } = this
     if (writer === undefined || this.entries === 0) return
     const dataSize = this.at - dataAt
@@ -130,7 +155,17 @@ export class ChunkBuilder {
     const trailerSize = this.sequences.size === 0 ? 0 : this.writeTrailer()
     const { entries, records } = this
     const chunk = writer.next
-    writer.append(this.bytes, dataAt, dataSize, entries, records, bloomSize, trailerSize, this.now)
+    writer.append(
+      this.bytes,
+      dataAt,
+      dataSize,
+      entries,
+      records,
+      bloomSize,
+      trailerSize,
+      time ?? this.now,
+      time !== undefined,
+    )
     for (const [reference, id] of this.sequences) writer.tracking.setSequence(reference, chunk, id)
     this.clear()
   }

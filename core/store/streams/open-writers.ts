@@ -2,7 +2,7 @@
 // descriptors.
 
 import { closeSync, openSync, readFileSync } from 'node:fs'
-import { descriptorBudget } from '../../../shared/descriptor-budget.ts'
+import { descriptorBudget } from '../../../shared/system/descriptor-budget.ts'
 import { isOutOfDescriptors } from '../files/disk.ts'
 import type { StreamWriter } from './stream-writer.ts'
 

@@ -12,6 +12,7 @@ import { SlotTable } from '../../../shared/bus/slot-table.ts'
 import { entryWords, extentWords } from '../../../shared/bus/wire.ts'
 import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
 import type { StreamEnd } from '../../../shared/stream/chunk.ts'
+import { emptyEnd } from '../../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
 import type { PublishingId } from '../../../shared/stream/publishing-id.ts'
 import { putId } from '../../../shared/stream/publishing-id.ts'
@@ -22,7 +23,7 @@ import type {
   StreamLog,
   StreamOwner,
   StreamSettings,
-} from '../../log/stream-log.ts'
+} from '../../model/log/stream-log.ts'
 import { streamFolder } from '../files/layout.ts'
 import {
   StreamRecord,
@@ -89,6 +90,7 @@ export class ShardStreams {
   /** Adds a stream. */
   open(id: number, name: string, settings: StreamSettings, owner: StreamOwner): DiskStream {
     const stream = new DiskStream(this, id, name, owner, streamFolder(this.parts.folder, id))
+    stream.end = emptyEnd(settings.initialOffset)
     this.streams.set(id, stream)
     stream.configure(settings)
     return stream
@@ -107,7 +109,8 @@ export class ShardStreams {
     offsets: ReadonlyMap<string, number>,
   ): void {
     const stream = this.streams.get(id)
-    if (stream === undefined) return
+    // One without files stays at its initial offset.
+    if (stream === undefined || end.base < 0) return
     stream.end = end
     stream.owner.restored(sequences, offsets)
     stream.owner.advanced(end, first, bytes)
@@ -246,7 +249,7 @@ class DiskStream implements StreamLog {
     this.name = name
     this.owner = owner
     this.folder = folder
-    this.end = { base: -1, position: 0, next: 0, lastChunk: -1 }
+    this.end = emptyEnd()
     this.cursors = 0
     this.writers = new Map()
   }
@@ -315,19 +318,31 @@ class DiskStream implements StreamLog {
     this.put(StreamRecord.offset, [lowWord(offset), highWord(offset)], name)
   }
 
+  storeSequence(reference: string, sequence: PublishingId): void {
+    const id = new Int32Array(2)
+    putId(id, 0, sequence)
+    this.put(StreamRecord.sequence, [...id], reference)
+  }
+
   removeOffset(name: string): void {
     this.put(StreamRecord.offsetRemoved, [], name)
   }
 
   configure(settings: StreamSettings): void {
-    const { bytesMax = -1, ageMaxMs = -1, segmentBytesMax, filterBytes } = settings
+    const {
+      bytesMax = -1,
+      ageMaxMs = -1,
+      segmentBytesMax,
+      filterBytes,
+      initialOffset = 0,
+    } = settings
     const words: number[] = [StreamRecord.open, this.id]
     for (const limit of [bytesMax, ageMaxMs, segmentBytesMax]) {
       // A larger one could turn negative in two words.
       const value = Math.min(limit, Number.MAX_SAFE_INTEGER)
       words.push(lowWord(value), highWord(value))
     }
-    words.push(filterBytes)
+    words.push(filterBytes, lowWord(initialOffset), highWord(initialOffset))
     this.streams.appender.putRecord(words)
   }
 

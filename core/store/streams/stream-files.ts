@@ -57,7 +57,7 @@ export function writeIndexRecord(
   const view = viewOf(bytes)
   writeU64(view, at, header.firstOffset)
   writeU64(view, at + 8, header.timestamp)
-  writeU64(view, at + 16, 1)
+  writeU64(view, at + 16, header.isCopied ? 0 : 1)
   view.setUint32(at + 24, position)
   view.setUint8(at + 28, header.type)
 }

@@ -4,7 +4,7 @@
 import { basename } from 'node:path'
 import { ChunkHeader, chunkHeaderBytes } from '../../../shared/stream/chunk.ts'
 import type { Disk } from '../files/disk.ts'
-import type { MarkedRange } from '../files/number-mark.ts'
+import type { FileRange } from '../files/file-range.ts'
 import { eachIndexRecord, indexPath, segmentBases, segmentPath } from './stream-files.ts'
 import { inspectSegment } from './stream-scan.ts'
 
@@ -19,16 +19,13 @@ export function describeGap({ from, to }: StreamGap): string {
 }
 
 /** The segments that retention had removed, and a power loss has brought back. */
-export function revivedSegments(
-  bases: readonly number[],
-  marked: MarkedRange | undefined,
-): number[] {
+export function revivedSegments(bases: readonly number[], marked: FileRange | undefined): number[] {
   const [first] = marked ?? [0]
   return bases.includes(first) ? bases.filter((base) => base < first) : []
 }
 
 /** What is missing before the first of the segments `bases`, and behind the last. */
-export function gapsAtEnds(bases: readonly number[], marked: MarkedRange | undefined): StreamGap[] {
+export function gapsAtEnds(bases: readonly number[], marked: FileRange | undefined): StreamGap[] {
   const [first, last] = [bases[0], bases.at(-1)]
   if (marked === undefined || first === undefined || last === undefined) return []
   const gaps: StreamGap[] = []

@@ -33,7 +33,7 @@ export const ReaderReply = {
   seal: 3,
   /** The cursor is closed, and nothing more comes from it. [1] cursor */
   closed: 4,
-  /** The cursor waits before a large message (core/stream/read-permit.ts). [1] cursor */
+  /** The cursor waits before a large message (core/model/stream/read-permit.ts). [1] cursor */
   permitWanted: 5,
   /** The entries that follow were stored at this time. [1] cursor [2..3] time */
   chunk: 6,

@@ -549,7 +549,7 @@ export class StreamReaders {
     const { body, bodyAt, bodySize } = form
     const needed = slabs.slabsFor(prefix, bodySize)
     if (!out.hasRoom(readerEntryAt + entryWords + (needed + 1) * extentWords)) return false
-    if (needed > 0 && needed > arena.slabCount - this.parts.spareSlabs - arena.used()) return false
+    if (needed > 0 && needed > arena.left() - this.parts.spareSlabs) return false
     if (!slabs.takeSome(prefix, bodySize)) return false
     form.setOffset(cursor.offset)
     const { slab, at: to } = slabs

@@ -7,6 +7,7 @@ import { fileHeaderBytes } from '../../../shared/stream/chunk.ts'
 import type { PublishingId } from '../../../shared/stream/publishing-id.ts'
 import type { Disk } from '../files/disk.ts'
 import { isNoSpace } from '../files/disk.ts'
+import { readFileRange, writeFileRange } from '../files/file-range.ts'
 import {
   asideFolder,
   streamFolder,
@@ -14,7 +15,6 @@ import {
   streamMarksFolder,
   streamsFolder,
 } from '../files/layout.ts'
-import { readMark, writeMark } from '../files/number-mark.ts'
 import type { ShardStreams } from './shard-streams.ts'
 import { indexPath, removeSegment, segmentBases, segmentPath, sizeOf } from './stream-files.ts'
 import {
@@ -98,11 +98,11 @@ export function recoverStreams(
 }
 
 function finishRetention(disk: Disk, folder: string, mark: string): void {
-  const marked = readMark(disk, mark)
+  const marked = readFileRange(disk, mark)
   const revived = revivedSegments(segmentBases(disk, folder), marked)
   if (marked === undefined || revived.length === 0) return
   // The last process may have ended before it synced the mark.
-  if (!writeMark(disk, mark, marked, true)) return
+  if (!writeFileRange(disk, mark, marked, true)) return
   for (const base of revived) removeSegment(disk, folder, base)
 }
 
@@ -132,10 +132,10 @@ function reportGaps(
   const [first, last] = [bases[0], bases.at(-1)]
   if (first === undefined || last === undefined) return
   const [path, mark] = [streamFolder(folder, stream), streamMark(folder, stream)]
-  const marked = readMark(disk, mark)
+  const marked = readFileRange(disk, mark)
   for (const gap of [...gapsAtEnds(bases, marked), ...gapsBetween(disk, path, bases)]) {
     const text = `a segment of a stream is missing: ${describeGap(gap)} are lost`
     onReport('error', text, { code: 'data_missing', stream, path })
   }
-  if (marked?.[0] !== first || marked[1] !== last) writeMark(disk, mark, [first, last])
+  if (marked?.[0] !== first || marked[1] !== last) writeFileRange(disk, mark, [first, last])
 }

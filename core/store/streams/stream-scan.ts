@@ -18,6 +18,7 @@ import {
   ChunkHeader,
   ChunkType,
   chunkHeaderBytes,
+  emptyEnd,
   fileHeaderBytes,
   indexMagic,
   indexPosition,
@@ -67,6 +68,8 @@ export interface StreamState {
   readonly first: number
   readonly segments: StreamSegment[]
   readonly lastTimestamp: number
+  /** See ChunkHeader; it is that of the last chunk. */
+  readonly isCopied: boolean
   readonly tracking: StreamTracking
   /** Where the last snapshot of tracking is in the last segment, or else where its chunks begin. */
   readonly snapshotAt: number
@@ -118,15 +121,15 @@ export function scanStream(
     const lastChunk = scan.lastChunk >= 0 ? scan.lastChunk : lastUserChunk(disk, folder, segments)
     const end = { base: last.base, position: scan.position, next: scan.next, lastChunk }
     const first = segments[0]?.base ?? 0
-    const { lastTimestamp, snapshotAt, chunks } = scan
-    return { end, first, segments, lastTimestamp, tracking, snapshotAt, chunks, damage }
+    const { lastTimestamp, isCopied, snapshotAt, chunks } = scan
+    return { end, first, segments, lastTimestamp, isCopied, tracking, snapshotAt, chunks, damage }
   }
-  const end = { base: -1, position: 0, next: 0, lastChunk: -1 }
   return {
-    end,
+    end: emptyEnd(),
     first: 0,
     segments,
     lastTimestamp: 0,
+    isCopied: false,
     tracking,
     snapshotAt: fileHeaderBytes,
     chunks: 0,
@@ -211,6 +214,7 @@ class SegmentScan {
   next: number
   lastChunk: number
   lastTimestamp: number
+  isCopied = false
   chunks: number
   snapshotAt: number = fileHeaderBytes
   damage: StreamDamage | undefined
@@ -379,6 +383,8 @@ class SegmentScan {
       if (!isWhole) return false
       // Without `verify`, a torn end was cut off by an earlier start, so this can only be damage.
       if (!this.verify) return true
+      // The times of copied chunks say nothing of their commits.
+      if (header.isCopied) continue
       if (first < 0) first = header.timestamp
       else if (header.timestamp > first) return true
     }
@@ -459,6 +465,7 @@ class SegmentScan {
     }
     if (header.type === ChunkType.user) this.lastChunk = header.firstOffset
     this.lastTimestamp = header.timestamp
+    this.isCopied = header.isCopied
     this.next += header.records
     this.position += header.size()
     this.chunks++

@@ -9,7 +9,7 @@ import { keepNewest } from '../../../shared/keep-newest.ts'
 import { readU64, TrackingType, writeU64 } from '../../../shared/stream/chunk.ts'
 import type { PublishingId } from '../../../shared/stream/publishing-id.ts'
 import { readId } from '../../../shared/stream/publishing-id.ts'
-import { forgetOutdatedOffsets } from '../../log/stream-log.ts'
+import { forgetOutdatedOffsets } from '../../model/log/stream-log.ts'
 
 /** A snapshot has the ids of at most this many publishers: those that published last. */
 export const sequencesMax = 255
@@ -130,7 +130,7 @@ export class StreamTracking {
 
 /**
  * One record of tracking. It is empty if the name does not fit its length byte. Clients cannot store
- * such a name, but decoding what an earlier build has written can produce one.
+ * such a name, but decoding what release 7094209 has written can produce one.
  */
 export function trackingRecord(
   type: number,
@@ -165,7 +165,7 @@ export function sealTrailer(trailer: Buffer): void {
 /** The checksum of a chunk covers only its data, so a power loss can tear a trailer behind whole data. */
 export function isTrailerWhole(trailer: Buffer): boolean {
   if (trailer.length <= checksumRecordBytes) return false
-  // Earlier builds wrote no checksum. Their trailers begin with a record whose name is not empty.
+  // Release 7094209 wrote no checksum. Its trailers begin with a record whose name is not empty.
   if (trailer[0] !== TrackingType.checksum) return trailer[1] !== 0
   return (
     trailer.readUInt32BE(checksumRecordBytes - 4) === crc32(trailer.subarray(checksumRecordBytes))

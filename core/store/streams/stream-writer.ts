@@ -8,13 +8,14 @@ import {
   ChunkHeader,
   ChunkType,
   chunkHeaderBytes,
+  emptyEnd,
   fileHeaderBytes,
   indexMagic,
   indexPosition,
   indexRecordBytes,
   segmentMagic,
 } from '../../../shared/stream/chunk.ts'
-import type { StreamSettings } from '../../log/stream-log.ts'
+import type { StreamSettings } from '../../model/log/stream-log.ts'
 import type { Disk } from '../files/disk.ts'
 import { syncAll } from '../files/disk.ts'
 import { checksum } from '../format/checksum.ts'
@@ -61,6 +62,8 @@ const snapshotPauseMs = 1000
 /** A stream with very many stored offsets has large snapshots. They get at most this share of its bytes. */
 const snapshotShareMax = 0.02
 
+const gapMax = 0xffff_ffff
+
 /** The state at the last commit, to which `fail` returns. */
 interface Durable {
   base: number
@@ -87,6 +90,10 @@ export class StreamWriter {
   private lastTimestamp: number
   /** The clock when `advance` last moved `lastTimestamp` on although the clock was behind it. */
   private advancedAt: number
+  /** The last messages were copied. Tracking gets their time then, so that it is not later than the next ones. */
+  private isCopied: boolean
+  /** The segments before this offset hold no messages. */
+  private emptyBefore = 0
   private chunks: number
   private fd: number
   /** Size of the segment's file, with the zeros at its end. */
@@ -116,7 +123,7 @@ export class StreamWriter {
     this.beforeRemoval = beforeRemoval
     disk.makeFolder(folder)
     const state: StreamState = scanStream(disk, folder, false)
-    const { end } = state
+    const end = state.end.base < 0 ? emptyEnd(settings.initialOffset) : state.end
     this.disk = disk
     this.folder = folder
     this.settings = settings
@@ -130,6 +137,7 @@ export class StreamWriter {
     this.lastChunk = end.lastChunk
     this.lastTimestamp = state.lastTimestamp
     this.advancedAt = -2
+    this.isCopied = state.isCopied
     this.chunks = end.base < 0 ? 0 : indexRecordsOf(disk, folder, end.base)
     this.isIndexShort = this.chunks < state.chunks
     this.fd = -1
@@ -182,7 +190,7 @@ export class StreamWriter {
   /**
    * Appends a chunk whose data is `bytes[dataAt, dataAt + dataSize)`. Right before the data are
    * `bloomSize` bytes of filter, and before these there must be room for the header. Behind the
-   * data are `trailerSize` bytes of trailer.
+   * data are `trailerSize` bytes of trailer. See ChunkHeader for `isCopied`.
    */
   append(
     bytes: Buffer,
@@ -193,7 +201,10 @@ export class StreamWriter {
     bloomSize: number,
     trailerSize: number,
     now: number,
+    isCopied = false,
   ): void {
+    this.isCopied = isCopied
+    if (isCopied) this.lastTimestamp = now
     this.write(
       ChunkType.user,
       bytes,
@@ -207,6 +218,21 @@ export class StreamWriter {
     )
     this.lastChunk = this.next
     this.next += records
+  }
+
+  /** Leaves the offsets before that of a copied chunk unused. A stream without messages begins there. */
+  skipTo(offset: number, time: number): void {
+    if (offset <= this.next) return
+    this.isCopied = true
+    this.lastTimestamp = time
+    while (this.next < offset) {
+      const gap = Math.min(offset - this.next, gapMax)
+      this.writeTracking(ChunkType.trackingDelta, Buffer.alloc(0), time, gap)
+      this.next += gap
+    }
+    if (this.lastChunk >= 0) return
+    this.roll(time)
+    this.emptyBefore = offset
   }
 
   /** Appends a chunk with changes of tracking (see StreamTracking). */
@@ -322,8 +348,8 @@ export class StreamWriter {
     for (const { size } of this.segments) total += size
     while (this.segments.length > keptMin) {
       const segment = this.segments[0] as StreamSegment
-      const large = bytesMax !== undefined && total > bytesMax
-      if (!large && (ageMaxMs === undefined || this.ageOf(segment, now) <= ageMaxMs)) break
+      const isDue = segment.base < this.emptyBefore || (bytesMax !== undefined && total > bytesMax)
+      if (!isDue && (ageMaxMs === undefined || this.ageOf(segment, now) <= ageMaxMs)) break
       this.beforeRemoval((this.segments[1] as StreamSegment).base, this.durable.base)
       removeSegment(this.disk, this.folder, segment.base)
       total -= segment.size
@@ -386,7 +412,8 @@ export class StreamWriter {
     const size = chunkHeaderBytes + bloomSize + dataSize + trailerSize
     this.makeRoom(size, type, now)
     const { header } = this
-    this.advance(now)
+    if (!this.isCopied) this.advance(now)
+    header.isCopied = this.isCopied
     header.type = type
     header.entries = entries
     header.records = records
@@ -468,11 +495,11 @@ export class StreamWriter {
     if (snapshot.length > 0) this.writeTracking(ChunkType.trackingSnapshot, snapshot, now)
   }
 
-  private writeTracking(type: number, content: Buffer, now: number): void {
+  private writeTracking(type: number, content: Buffer, now: number, gap = 0): void {
     const bytes = Buffer.alloc(chunkHeaderBytes + 4 + content.length)
     bytes.writeUInt32BE(content.length, chunkHeaderBytes)
     content.copy(bytes, chunkHeaderBytes + 4)
-    this.write(type, bytes, chunkHeaderBytes, content.length + 4, 1, 0, 0, 0, now)
+    this.write(type, bytes, chunkHeaderBytes, content.length + 4, 1, gap, 0, 0, now)
   }
 
   private openSegment(base: number): void {

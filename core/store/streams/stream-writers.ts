@@ -8,11 +8,12 @@ import { keepNewest } from '../../../shared/keep-newest.ts'
 import { TrackingType } from '../../../shared/stream/chunk.ts'
 import { isMissing } from '../../../shared/stream/log-cursor.ts'
 import { joinId } from '../../../shared/stream/publishing-id.ts'
-import type { StreamSettings } from '../../log/stream-log.ts'
+import type { StreamSettings } from '../../model/log/stream-log.ts'
+import { copyWriter } from '../../model/log/stream-log.ts'
 import type { Disk } from '../files/disk.ts'
 import { isNoSpace, isOutOfDescriptors, placeMarks } from '../files/disk.ts'
+import { writeFileRange } from '../files/file-range.ts'
 import { streamFolder, streamMark, streamMarksFolder } from '../files/layout.ts'
-import { writeMark } from '../files/number-mark.ts'
 import {
   StreamRecord,
   StreamReply,
@@ -274,14 +275,15 @@ export class StreamWriters {
     const base = writer?.segments.at(-1)?.base ?? markedBase
     if (writer === undefined || !hasMark || base === markedBase) return
     const { disk, folder } = this.parts
-    if (writeMark(disk, streamMark(folder, id), [writer.first(), base])) stream.markedBase = base
+    if (writeFileRange(disk, streamMark(folder, id), [writer.first(), base]))
+      stream.markedBase = base
   }
 
   /** The mark has to change before a segment goes, or the next start could report a loss that never happened. */
   private markFirstSegment(id: number, first: number, last: number): void {
     const { disk, folder } = this.parts
     const mark = streamMark(folder, id)
-    if (writeMark(disk, mark, [first, last], true)) return
+    if (writeFileRange(disk, mark, [first, last], true)) return
     // Retention has to free space also if the disk takes no writes. Without a mark, removals must last in their order.
     disk.remove(mark)
     try {
@@ -370,6 +372,13 @@ export class StreamWriters {
     const { builder } = this
     if (type === StreamRecord.entry) {
       builder.addEntry(words, i + streamEntryAt, words[i + 2] as number)
+    } else if (type === StreamRecord.sequence) {
+      const id = joinId(words[i + 2] as number, words[i + 3] as number)
+      const reference = textAt(words, i + 4)
+      writer.tracking.setSequence(reference, writer.next, id)
+      changes.push(trackingRecord(TrackingType.sequence, reference, id))
+    } else if (type === StreamRecord.batch && words[i + 5] === copyWriter) {
+      builder.addCopy(words, i + streamBatchEntryAt, words[i + 3] as number, words[i + 4] as number)
     } else if (type === StreamRecord.batch) {
       const reference = stream.references.get(words[i + 5] as number)
       const at = i + streamBatchEntryAt
@@ -392,6 +401,7 @@ export class StreamWriters {
       ageMaxMs: limitAt(words, at + 2),
       segmentBytesMax: numberAt(words, at + 4),
       filterBytes: words[at + 6] as number,
+      initialOffset: numberAt(words, at + 7),
     }
     const known = this.streams.get(id)
     if (known === undefined) {

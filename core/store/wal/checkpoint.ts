@@ -7,8 +7,9 @@
 // that moment.
 
 import { highWord, lowWord } from '../../../shared/bytes/words.ts'
-import type { AliveSet } from '../../log/alive-set.ts'
-import type { DeliveryHistory } from '../../log/delivery-history.ts'
+import type { AliveSet } from '../../model/log/alive-set.ts'
+import type { DeliveryHistory } from '../../model/log/delivery-history.ts'
+import { levelOf } from '../../model/log/log.ts'
 import {
   annotateRecord,
   markWords,
@@ -97,8 +98,12 @@ export class Checkpoint {
       if (queue === undefined) return false
       if (this.from < 0) {
         this.sayFirst(queue)
-        queue.owner.history?.each((position) => this.marked.push(position))
-        this.annotated = [...(queue.owner.annotations?.keys() ?? [])]
+        // The levels of a queue share these tables.
+        const isOwn = (position: number): boolean => levelOf(position) === levelOf(queue.base)
+        queue.owner.history?.each((position) => {
+          if (isOwn(position)) this.marked.push(position)
+        })
+        this.annotated = [...(queue.owner.annotations?.keys() ?? [])].filter(isOwn)
         return true
       }
       const from = queue.alive.firstDead(this.from)

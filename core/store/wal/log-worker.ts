@@ -10,7 +10,7 @@ import { NodeWord } from '../../../shared/bus/link.ts'
 import type { LogMail, LogStart, ThreadReport } from '../../../shared/bus/mail.ts'
 import { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 import { wallNow } from '../../../shared/bus/wall-clock.ts'
-import { collectForMemoryAlarm } from '../../../shared/garbage.ts'
+import { collectAsAsked } from '../../../shared/system/garbage.ts'
 import { syncConcurrency, withConcurrentSyncs } from '../files/concurrent-syncs.ts'
 import { batchRemovals } from '../files/disk.ts'
 import { asideFolder, segmentFolder, walFolder } from '../files/layout.ts'
@@ -196,7 +196,7 @@ function readMail(): void {
     const mail = got.message as LogMail
     if (mail.mail === 'gateway') durable.add(mail.link, mail.bell, mail.awaits)
     else if (mail.mail === 'pause') pauseForBackup(mail.memory)
-    else if (mail.mail === 'collectGarbage') collectForMemoryAlarm()
+    else if (mail.mail === 'collectGarbage') collectAsAsked(mail)
     else durable.remove(mail.link)
   }
 }

@@ -6,16 +6,19 @@ import { basename, dirname, join } from 'node:path'
 import { createMappedMemory } from '../../../shared/bytes/mapped-memory.ts'
 import type { Disk } from '../files/disk.ts'
 import { placeMark } from '../files/disk.ts'
+import { writeFileRange } from '../files/file-range.ts'
 import { logMark } from '../files/layout.ts'
-import { writeMark } from '../files/number-mark.ts'
 import type { LogEnd } from '../files/write-pause.ts'
 import { BlockBuilder } from '../format/block-builder.ts'
 import { blockAlign, paddedSize, walFileBytes, walFileName } from '../format/wal-format.ts'
 
 /** A new file is extended by this much at a time. Recycled files have their full size already. */
 const growthBytes: number = 4 * 1024 * 1024
-/** Zeros that are written to a spare file in one idle moment, in a fraction of a millisecond. */
-const prepareBytes: number = 256 * 1024
+/**
+ * So many zeros are written at a time, which fits into an idle moment. Linux caches a file in pieces as large as its first
+ * writes, and each later write or sync goes over a whole piece.
+ */
+const zerosBytes: number = 256 * 1024
 /** Size at which a spare file is ready. A generation usually needs no more. */
 const preparedBytes: number = walFileBytes / 2 + growthBytes
 /**
@@ -117,7 +120,7 @@ export class WalFiles {
     this.isBackedUp = start.isBackedUp
     this.isReplicated = start.isReplicated === true
     this.staysSmall = start.staysSmall ?? (() => false)
-    this.zeros = Buffer.from(createMappedMemory(growthBytes), 0, growthBytes)
+    this.zeros = Buffer.from(createMappedMemory(zerosBytes), 0, zerosBytes)
     this.number = start.file - 1
     this.sequence = start.sequence
     this.durable = start.sequence
@@ -172,7 +175,7 @@ export class WalFiles {
     if (this.marked && !isFirst) return
     const mark = logMark(dirname(this.folder))
     this.marked ||= placeMark(this.disk, mark)
-    if (this.marked) writeMark(this.disk, mark, [0, this.number])
+    if (this.marked) writeFileRange(this.disk, mark, [0, this.number])
   }
 
   /**
@@ -256,8 +259,8 @@ export class WalFiles {
       this.spareFd = this.disk.open(this.sparePath(0), true)
       this.spareSize = this.disk.size(this.spareFd)
     }
-    this.disk.write(this.spareFd, this.zeros, prepareBytes, this.spareSize)
-    this.spareSize += prepareBytes
+    this.disk.write(this.spareFd, this.zeros, zerosBytes, this.spareSize)
+    this.spareSize += zerosBytes
     if (this.spareSize % growthBytes === 0) this.disk.sync(this.spareFd)
     if (this.spareSize >= preparedBytes) this.stopPreparing()
   }
@@ -360,7 +363,8 @@ export class WalFiles {
     while (this.size < end) {
       const size = Math.min(growthBytes, walFileBytes - this.size)
       this.unsynced = true
-      this.disk.write(this.fd, this.zeros, size, this.size)
+      for (let done = 0; done < size; done += zerosBytes)
+        this.disk.write(this.fd, this.zeros, Math.min(zerosBytes, size - done), this.size + done)
       this.size += size
     }
   }

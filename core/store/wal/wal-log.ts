@@ -12,18 +12,16 @@ import type { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 import type { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
 import { entryWords, extentWords } from '../../../shared/bus/wire.ts'
 import { highWord, lowWord, numberAt } from '../../../shared/bytes/words.ts'
-import type { AliveSet } from '../../log/alive-set.ts'
-import type { BacklogOwner, Log, QueueLog, SomeSink } from '../../log/log.ts'
-import type { StreamLog, StreamOwner, StreamSettings } from '../../log/stream-log.ts'
-import type { MessageTable } from '../../message/message-table.ts'
-import type { ReadSlabs } from '../../message/read-slabs.ts'
+import type { AliveSet } from '../../model/log/alive-set.ts'
+import type { BacklogOwner, Log, QueueLog, SomeSink } from '../../model/log/log.ts'
+import type { StreamLog, StreamOwner, StreamSettings } from '../../model/log/stream-log.ts'
+import type { MessageTable } from '../../model/message/message-table.ts'
+import type { ReadSlabs } from '../../model/message/read-slabs.ts'
 import {
   enqueueEntryAt,
   expiryWords,
   LogRecord,
   openWords,
-  retireWords,
-  rollWords,
   targetRecordWords,
 } from '../format/log-wire.ts'
 import {
@@ -42,9 +40,9 @@ import {
 import { levelKey, WalQueue } from '../format/wal-queue.ts'
 import { Segments } from '../segments/segments.ts'
 import type { ShardStreams, StreamAppender } from '../streams/shard-streams.ts'
-import { Checkpoint } from './checkpoint.ts'
 import { EarlyRemovals } from './early-removals.ts'
 import { Generations } from './generations.ts'
+import { LogUpkeep } from './log-upkeep.ts'
 import { RingOverflow } from './ring-overflow.ts'
 
 export interface WalLogParts {
@@ -88,6 +86,7 @@ const referenceId = 0
 
 export class WalLog implements Log, StreamAppender {
   committedUpTo: number
+  isAwaited = true
   readonly tracksDeliveries: boolean
   readonly queues: Map<number, WalQueue>
   readonly segments: Segments
@@ -111,7 +110,7 @@ export class WalLog implements Log, StreamAppender {
   /** Records that wait for the end of the fan-out (see `Log.beginFanOut`). */
   private readonly deferred: (readonly number[])[] = []
   private readonly generations: Generations
-  private readonly staysSmall: WalLogParts['staysSmall']
+  private readonly upkeep: LogUpkeep
   private readonly unsynced: BytesAhead
   private readonly arena: Arena
   /** Tells gateways how far the log is synced (see CommitProgress). */
@@ -124,16 +123,8 @@ export class WalLog implements Log, StreamAppender {
   private urgent: boolean
   /** Settle records appended since the log thread was last woken. A few of them don't wake it. */
   private quietSettles: number
-  private checkpoint: Checkpoint | undefined
-  /**
-   * Counts settled messages and deleted queues. `collected` and `collectedAt` are this count and
-   * the committed position when `collect` last looked for segments that can be deleted. If neither
-   * has changed, there is nothing new to find.
-   */
+  /** Counts settled messages and deleted queues. */
   private settles: number
-  private collected: number
-  private collectedAt: number
-  private flushes: number
   /**
    * The row of the message that was enqueued last, or -1. If the same message goes to another
    * queue, only a short target record is added, so the bytes are written to disk once.
@@ -185,14 +176,20 @@ export class WalLog implements Log, StreamAppender {
     this.urgent = false
     this.quietSettles = 0
     this.settles = 0
-    this.collected = 0
-    this.collectedAt = 0
-    this.flushes = 0
     this.overflow = new RingOverflow(ring)
     this.earlyRemovals = new EarlyRemovals(parts.requests)
     this.generations = new Generations(parts.generationBytes)
-    this.staysSmall = parts.staysSmall
-    this.checkpoint = undefined
+    this.upkeep = new LogUpkeep({
+      queues: this.queues,
+      segments: this.segments,
+      generations: this.generations,
+      earlyRemovals: this.earlyRemovals,
+      staysSmall: parts.staysSmall ?? (() => false),
+      isFailing: () => this.isFailing(),
+      takes: (words) => this.takes(words),
+      put: (record, size) => this.put(record, size),
+      onCheckpoint: () => this.sayTracked(),
+    })
     this.committedUpTo = 0
     this.openRow = -1
     this.openTargets = 0
@@ -213,7 +210,7 @@ export class WalLog implements Log, StreamAppender {
     const open = [LogRecord.open, file, lowWord(sequence), highWord(sequence), generation]
     this.put([...open, lowWord(first), highWord(first)], openWords)
     if (wasTracked && !this.tracksDeliveries) this.put([LogRecord.tracking, 0], trackingWords)
-    this.checkpoint = this.checkpointOf(generation - 1)
+    this.upkeep.beginCheckpoint(generation - 1)
   }
 
   /**
@@ -230,6 +227,10 @@ export class WalLog implements Log, StreamAppender {
   /** Whether each delivery of this queue is logged. */
   tracks(owner: BacklogOwner): boolean {
     return this.tracksDeliveries && owner.history !== undefined
+  }
+
+  trackFrom(log: QueueLog, position: number): void {
+    if (this.tracksDeliveries) this.sayDelivered(log.queue, position)
   }
 
   private sayDelivered(queue: number, position: number): void {
@@ -281,7 +282,7 @@ export class WalLog implements Log, StreamAppender {
     // The commit that has woken the shard is otherwise seen only at the end of this turn.
     const bytesMax = Math.min(unsyncedBytesMax, this.generations.memoryShare)
     if (this.unsynced.bytes > bytesMax) this.unsynced.release(this.ring.releasedTotal())
-    const has = this.drained() && this.unsynced.bytes <= bytesMax && this.hasWords(wanted)
+    const has = this.drained() && this.unsynced.bytes <= bytesMax && this.takes(wanted)
     if (has) return true
     const isTaken = this.isFailing() && this.unsynced.bytes <= failingBytesMax
     if (isTaken) this.overflow.keepsAtomic = true
@@ -297,7 +298,7 @@ export class WalLog implements Log, StreamAppender {
 
   rest(isAwaited: boolean): boolean {
     const wants =
-      isAwaited || this.refusedRoom || !this.overflow.isEmpty || this.checkpoint !== undefined
+      isAwaited || this.refusedRoom || !this.overflow.isEmpty || this.upkeep.isCheckpointing
     this.refusedRoom = false
     if (wants !== this.wantsCommits) {
       this.wantsCommits = wants
@@ -415,7 +416,7 @@ export class WalLog implements Log, StreamAppender {
     for (let i = 0; i < (words[e + 6] as number); i++) {
       this.lastReference[words[e + entryWords + i * extentWords] as number] = total
     }
-    this.urgent = true
+    this.urgent ||= this.isAwaited
     this.unsynced.add(bytes, total)
     return total
   }
@@ -493,16 +494,14 @@ export class WalLog implements Log, StreamAppender {
     this.openSettle = -1
     if (this.drained()) this.overflow.keepsAtomic = false
     this.generations.onFreeMemory(this.arena.freeBytes())
-    if (this.checkpoint === undefined && this.isRollDue()) this.roll()
-    if (this.checkpoint !== undefined) this.stepCheckpoint(this.checkpoint)
+    this.upkeep.step(this.settles)
     const busy = this.ring.publish()
     // No client waits for an acknowledgement to be durable. So a few settles don't wake the log
     // thread: they are synced with the next message, or when the thread next looks by itself.
     if (busy && (this.urgent || this.quietSettles > quietSettlesMax)) this.urge()
     this.committedUpTo = this.ring.releasedTotal()
     this.unsynced.release(this.committedUpTo)
-    // Looking through all segments takes time, so a busy shard does it only once in many flushes.
-    if (++this.flushes >= flushesPerCollect || !busy) this.collect()
+    this.upkeep.collect(this.settles, this.committedUpTo, busy)
   }
 
   isFailing(): boolean {
@@ -527,17 +526,6 @@ export class WalLog implements Log, StreamAppender {
     this.urgent = false
     this.quietSettles = 0
     this.bell.ring()
-  }
-
-  private collect(): void {
-    this.flushes = 0
-    const isFailing = this.isFailing()
-    if (!isFailing && this.settles === this.collected && this.committedUpTo === this.collectedAt)
-      return
-    this.collected = this.settles
-    this.collectedAt = this.committedUpTo
-    if (isFailing) this.earlyRemovals.request(this.segments.needed(), this.committedUpTo)
-    this.segments.collect(this.committedUpTo)
   }
 
   /** Whether everything that was appended is durable. */
@@ -624,32 +612,18 @@ export class WalLog implements Log, StreamAppender {
     return this.overflow.isEmpty
   }
 
-  private hasWords(words: number): boolean {
+  private takes(words: number): boolean {
     // Whoever is refused tries again after the next commit, for which the log thread wakes the
     // shard (see `rest`). So there is no need to ask the ring for a wake-up.
-    return this.ring.hasRoom(words)
+    return this.overflow.isEmpty && this.ring.hasRoom(words)
   }
 
-  private isRollDue(): boolean {
-    const isSpaceShort = this.staysSmall?.() === true
-    if (this.generations.isFull(isSpaceShort)) return true
-    return isSpaceShort && !this.isFailing() && this.segments.wantsRetirement(this.settles)
-  }
-
-  private roll(): void {
-    const ended = this.generations.roll()
-    this.put([LogRecord.roll, this.generations.current], rollWords)
-    this.checkpoint = this.checkpointOf(ended)
-  }
-
-  private checkpointOf(generation: number): Checkpoint {
-    if (this.tracksDeliveries) {
-      for (const { queue, owner, trackedFrom } of this.queues.values()) {
-        if (this.tracks(owner)) this.sayDelivered(queue, trackedFrom)
-      }
-      this.put([LogRecord.tracking, 1], trackingWords)
+  private sayTracked(): void {
+    if (!this.tracksDeliveries) return
+    for (const { queue, owner, trackedFrom } of this.queues.values()) {
+      if (this.tracks(owner)) this.sayDelivered(queue, trackedFrom)
     }
-    return new Checkpoint(this.queues, this.segments.needed(), generation)
+    this.put([LogRecord.tracking, 1], trackingWords)
   }
 
   /**
@@ -657,32 +631,12 @@ export class WalLog implements Log, StreamAppender {
    * or 0 if there is no room now.
    */
   private sayDropped(generation: number, number: number): number {
-    if (!this.overflow.isEmpty || !this.hasWords(segmentWords)) return 0
+    if (!this.takes(segmentWords)) return 0
     this.put([LogRecord.segmentDropped, generation, number], segmentWords)
     return this.ring.total
   }
-
-  /**
-   * Writes the next part of a checkpoint, which repeats what is settled. When it is complete, the
-   * older records that said so first may be deleted.
-   */
-  private stepCheckpoint(checkpoint: Checkpoint): void {
-    while (this.overflow.isEmpty && this.hasWords(checkpointRoom)) {
-      if (!checkpoint.next()) {
-        this.put([LogRecord.retire, checkpoint.generation], retireWords)
-        this.checkpoint = undefined
-        return
-      }
-      this.put(checkpoint.record, checkpoint.size)
-    }
-  }
 }
 
-/**
- * A checkpoint continues only while this many words of the ring are free, to leave room for
- * publishes and acknowledgements.
- */
-const checkpointRoom = 16 * 1024
 /** With more settle records than this, `flush` wakes the log thread for them alone. */
 const quietSettlesMax = 200
 /**
@@ -695,5 +649,3 @@ const unsyncedBytesMax: number = 32 * 1024 * 1024
  * They would otherwise hold up all that is behind them: logins, acknowledgements, and the purge that makes room.
  */
 const failingBytesMax: number = 256 * 1024 * 1024
-/** A busy shard looks for segments to delete only once in this many flushes. */
-const flushesPerCollect = 256

@@ -1,10 +1,14 @@
 // Finds who depends on a queue or an exchange: the queues whose dead letters can come there, and the exchanges whose
 // unrouted messages can.
 
-import type { Dependant } from '../../../shared/bus/route-commands.ts'
-import { fieldOf } from '../../../shared/message/value.ts'
-import type { ExchangeRecord, QueueRecord, RouteTarget } from '../../../shared/topology/records.ts'
-import type { Router } from '../../routing/router.ts'
+import type { Dependant } from '../../../../shared/bus/route-commands.ts'
+import { fieldOf } from '../../../../shared/message/value.ts'
+import type {
+  ExchangeRecord,
+  QueueRecord,
+  RouteTarget,
+} from '../../../../shared/topology/records.ts'
+import type { Router } from '../../../model/routing/router.ts'
 import { headWith } from './dry-run.ts'
 import { RouteSearch } from './route-search.ts'
 

@@ -1,14 +1,15 @@
 // Follows a message that nobody gets, leg by leg: through exchanges, their delays, and the dead-letter exchanges of
 // the queues that it comes to. The shard's own router finds each leg, and the shards that own queues say which are full.
 
-import type { CommandAnswer } from '../../../shared/bus/commands.ts'
-import type { TriedDeath, TriedHead } from '../../../shared/bus/route-commands.ts'
-import type { Refusal } from '../../../shared/errors.ts'
-import { decodeProperties } from '../../../shared/message/properties.ts'
-import type { ExchangeRecord, QueueRecord } from '../../../shared/topology/records.ts'
-import { withServedDelay } from '../../delay/delay-header.ts'
-import { DeathEntry } from '../../message/death-entry.ts'
-import { deadLettersRefused, keepsDeadLetters } from '../../queue/death.ts'
+import type { CommandAnswer } from '../../../../shared/bus/commands.ts'
+import type { TriedDeath, TriedHead } from '../../../../shared/bus/route-commands.ts'
+import { Writer } from '../../../../shared/bytes/writer.ts'
+import type { Refusal } from '../../../../shared/errors.ts'
+import { decodeProperties } from '../../../../shared/message/properties.ts'
+import type { ExchangeRecord, QueueRecord } from '../../../../shared/topology/records.ts'
+import { writeWithServedDelay } from '../../../model/delay/delay-header.ts'
+import { DeathEntry } from '../../../model/message/death-entry.ts'
+import { deadLettersRefused, keepsDeadLetters } from '../../../model/queue/death.ts'
 import type { ShardState } from '../../state/shard-state.ts'
 import type { Leg, Stop } from './leg.ts'
 import { exchangeStop, stopsOf, whenAfter } from './leg.ts'
@@ -212,7 +213,9 @@ function likelyDeath({ settings }: QueueRecord, { head }: TriedMessage): TriedDe
 function afterDelay(message: TriedMessage, delayMs: number): TriedMessage {
   const { bytes, exchangeAndKeySize, extraSize, propsSize } = message.head
   const propsAt = exchangeAndKeySize + extraSize
-  const props = withServedDelay(bytes, propsAt, propsSize, delayMs)
+  const writer = new Writer()
+  writeWithServedDelay(writer, bytes, propsAt, propsSize, delayMs)
+  const props = writer.finish()
   const served = Buffer.concat([bytes.subarray(0, propsAt), props])
   return {
     ...message,

@@ -1,12 +1,12 @@
 // One leg of a tried message's way: from a publish, the end of a delay or a death, as far as one search of the
 // router takes it. Each place on it becomes a step.
 
-import type { RouteStep } from '../../../shared/bus/route-commands.ts'
-import type { ExchangeRecord, RouteTarget } from '../../../shared/topology/records.ts'
-import { MessageIdentity } from '../../dedup/message-id.ts'
-import type { PastDeath } from '../../message/death-entry.ts'
-import { isDeathCycle } from '../../message/death-entry.ts'
-import { DIRECT_REPLY_TO } from '../../topology/names.ts'
+import type { RouteStep } from '../../../../shared/bus/route-commands.ts'
+import type { ExchangeRecord, RouteTarget } from '../../../../shared/topology/records.ts'
+import { MessageIdentity } from '../../../model/dedup/message-id.ts'
+import type { PastDeath } from '../../../model/message/death-entry.ts'
+import { isDeathCycle } from '../../../model/message/death-entry.ts'
+import { DIRECT_REPLY_TO } from '../../../model/topology/names.ts'
 import { keysOf, targetsByKey } from './matched-bindings.ts'
 import type { RouteSearch, TriedMessage, Visit } from './route-search.ts'
 

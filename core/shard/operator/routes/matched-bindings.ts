@@ -1,16 +1,16 @@
 // Finds out which bindings have led a message to a target. Binding tables tell only the target, so the bindings in
 // question get a table of their own, in which each leads to another stand-in for it.
 
-import type { MatchedBinding, TriedHead } from '../../../shared/bus/route-commands.ts'
+import type { MatchedBinding, TriedHead } from '../../../../shared/bus/route-commands.ts'
+import { furtherKeysOf } from '../../../../shared/message/further-keys.ts'
 import type {
   BindingRecord,
   BindingTable,
   ExchangeRecord,
   MessageFacts,
   RouteTarget,
-} from '../../../shared/topology/records.ts'
-import { furtherKeysOf } from '../../message/further-keys.ts'
-import { bindingTables } from '../../routing/binding-tables.ts'
+} from '../../../../shared/topology/records.ts'
+import { bindingTables } from '../../../model/routing/binding-tables.ts'
 
 /** Those of the `candidates`, which all lead from `exchange` to the same target, that match the message. */
 export function matchedBindings(

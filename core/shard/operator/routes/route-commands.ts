@@ -1,14 +1,14 @@
 // Operators' questions about routes. Every shard has all bindings and subscriptions, so the one that is asked answers,
 // and needs the others only to know which queues are full.
 
-import type { CommandAnswer, CommandOf } from '../../../shared/bus/commands.ts'
-import type { Refusal } from '../../../shared/errors.ts'
-import { registryShard } from '../../../shared/placement.ts'
-import type { QueueRecord } from '../../../shared/topology/records.ts'
-import { LengthLimit } from '../../queue/length-limit.ts'
-import { MessageQueue } from '../../queue/message-queue.ts'
+import type { CommandAnswer, CommandOf } from '../../../../shared/bus/commands.ts'
+import type { Refusal } from '../../../../shared/errors.ts'
+import { registryShard } from '../../../../shared/placement.ts'
+import type { QueueRecord } from '../../../../shared/topology/records.ts'
+import { LengthLimit } from '../../../model/queue/length-limit.ts'
+import { MessageQueue } from '../../../model/queue/message-queue.ts'
+import { noExchange, noQueue, noSuch } from '../../../model/topology/refusals.ts'
 import type { ShardState } from '../../state/shard-state.ts'
-import { noExchange, noQueue, noSuch } from '../../topology/refusals.ts'
 import { dependantsOf } from './dependants.ts'
 import { DryRun } from './dry-run.ts'
 import { reportOf } from './route-report.ts'

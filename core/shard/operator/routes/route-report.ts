@@ -5,9 +5,9 @@ import type {
   RouteStep,
   SubscriberView,
   TriedRoute,
-} from '../../../shared/bus/route-commands.ts'
-import type { BindingRecord, ExchangeRecord } from '../../../shared/topology/records.ts'
-import { isPacketIdBinding } from '../../../shared/topology/topology.ts'
+} from '../../../../shared/bus/route-commands.ts'
+import type { BindingRecord, ExchangeRecord } from '../../../../shared/topology/records.ts'
+import { isPacketIdBinding } from '../../../../shared/topology/topology.ts'
 import type { DryRun } from './dry-run.ts'
 import { stepsMax } from './dry-run.ts'
 import type { Stop } from './leg.ts'

@@ -1,12 +1,12 @@
 // One search of the shard's router for a message that is only tried, with what each exchange has done in it.
 
-import type { RouteStep, TriedHead } from '../../../shared/bus/route-commands.ts'
-import type { ExchangeRecord, RouteTarget } from '../../../shared/topology/records.ts'
+import type { RouteStep, TriedHead } from '../../../../shared/bus/route-commands.ts'
+import type { ExchangeRecord, RouteTarget } from '../../../../shared/topology/records.ts'
+import { FanoutTable } from '../../../model/routing/key-tables.ts'
+import type { Route, RouteOrigin, RouteRules, Router } from '../../../model/routing/router.ts'
+import { newRoute } from '../../../model/routing/router.ts'
+import type { TargetList } from '../../../model/routing/target-list.ts'
 import { DecodedFacts } from '../../dispatch/message-facts.ts'
-import { FanoutTable } from '../../routing/key-tables.ts'
-import type { ObservedMessage, Route, Router } from '../../routing/router.ts'
-import { newRoute } from '../../routing/router.ts'
-import type { TargetList } from '../../routing/target-list.ts'
 
 export interface TriedMessage {
   readonly head: TriedHead
@@ -26,10 +26,8 @@ export interface Visit {
 /** What a search costs beside the router's steps (see RouteInput). */
 const stepsPerSearch = 32
 
-export class RouteSearch implements ObservedMessage {
-  readonly origin: ObservedMessage['origin']
-  readonly furtherStarts: undefined
-  readonly earlierSteps: number = 0
+export class RouteSearch implements RouteRules {
+  readonly origin: RouteOrigin
   readonly message: TriedMessage
   readonly facts: DecodedFacts = new DecodedFacts()
   readonly route: Route = newRoute()
@@ -41,7 +39,7 @@ export class RouteSearch implements ObservedMessage {
 
   constructor(
     router: Router,
-    origin: ObservedMessage['origin'],
+    origin: RouteOrigin,
     message: TriedMessage,
     seesSubscribers: boolean,
   ) {
@@ -50,7 +48,8 @@ export class RouteSearch implements ObservedMessage {
     this.seesSubscribers = seesSubscribers
     const { bytes, exchangeAndKeySize, extraSize, propsSize } = message.head
     this.facts.look(bytes, exchangeAndKeySize + extraSize, propsSize)
-    router.routeObserved(this, bytes, exchangeAndKeySize, extraSize, this.facts, this.route)
+    const { vhost } = origin.exchange
+    router.route(vhost, bytes, 0, exchangeAndKeySize, extraSize, this.facts, this.route, this)
     this.cost += this.route.steps + this.facts.stepsPerRead
   }
 
