@@ -8,7 +8,7 @@ import type { GatewayMail, GatewayStart, ThreadReport } from '../shared/bus/mail
 import { useSmallBufferPool } from '../shared/bytes/buffer-pool.ts'
 import type { Service, StartLinks } from './host/gateway.ts'
 import { Gateway } from './host/gateway.ts'
-import type { HttpService } from './host/http-requests.ts'
+import type { HttpService } from './host/http/http-requests.ts'
 
 /** What the thread serves. */
 export interface Served {

@@ -4,5 +4,8 @@ import { runGatewayThread } from './gateway-thread.ts'
 import { createLinkHost } from './host/link-host.ts'
 import { startLinks } from './links/index.ts'
 import { mqtt } from './mqtt/index.ts'
+import { openMqttState } from './mqtt/operator/state.ts'
 
-runGatewayThread(() => ({ links: (gateway) => startLinks(createLinkHost(gateway, mqtt)) }))
+runGatewayThread(() => ({
+  links: (gateway) => startLinks(createLinkHost(gateway, mqtt, openMqttState)),
+}))

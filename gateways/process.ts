@@ -3,7 +3,6 @@
 // is closed.
 
 import { Socket } from 'node:net'
-import { limitKeptMemory, pageDiscarder } from '../shared/allocator.ts'
 import { Bridge } from '../shared/bus/bridge.ts'
 import { createBridgedStart } from '../shared/bus/bridge-memory.ts'
 import type { BridgeMeta, BridgeStart } from '../shared/bus/bridge-wire.ts'
@@ -15,22 +14,22 @@ import type { GatewayMail, GatewayStart, ThreadReport } from '../shared/bus/mail
 import { setWallOffset } from '../shared/bus/wall-clock.ts'
 import { useSmallBufferPool } from '../shared/bytes/buffer-pool.ts'
 import type { Config } from '../shared/config/schema.ts'
-import { growDescriptorTable } from '../shared/descriptor-table.ts'
-import { limitHeapGrowth } from '../shared/garbage.ts'
+import { limitKeptMemory, pageDiscarder } from '../shared/system/allocator.ts'
+import { limitHeapGrowth } from '../shared/system/garbage.ts'
 import { Gateway } from './host/gateway.ts'
 import { planServices } from './services.ts'
 
 const bridgeDescriptor = 3
 const readBytes = 256 * 1024
 const idleLookMs = 1000
-const fullArenaSecondsMax = 3
+/** A client that only pauses for a few seconds, as for its garbage, should keep its connection. */
+const fullArenaSecondsMax = 10
 
 // Ctrl-C in a terminal reaches every process of the group. This one waits until the core tells it
 // to stop or to reload.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1']) process.on(signal, () => {})
 
 useSmallBufferPool()
-growDescriptorTable()
 
 /** Takes what was read, whose memory is used again for the next read. */
 let onBytes: (chunk: Buffer) => void = () => {}
@@ -116,8 +115,7 @@ function watchArena(gateway: Gateway): void {
   const { arena } = gateway.loop.port
   let [bytesRead, seconds] = [0, 0]
   setInterval(() => {
-    const isStuck =
-      arena.used() >= arena.slabCount && socket.isPaused() && socket.bytesRead === bytesRead
+    const isStuck = arena.left() <= 0 && socket.isPaused() && socket.bytesRead === bytesRead
     bytesRead = socket.bytesRead
     seconds = isStuck ? seconds + 1 : 0
     if (seconds >= fullArenaSecondsMax) gateway.closeStalledConsumers()

@@ -1,6 +1,7 @@
 // The protocols that a gateway can serve. No other file knows them all. The code of each is loaded
 // when it is needed.
 
+import { countGateways } from '../shared/config/gateway-threads.ts'
 import type { Config } from '../shared/config/schema.ts'
 import type { ProtocolName } from '../shared/config/services.ts'
 import type { Service } from './host/gateway.ts'
@@ -86,8 +87,7 @@ export function planServices(names: readonly string[], config: Config): Service[
 function planService(name: ProtocolName, config: Config): Service | undefined {
   const row = rows[name]
   if (row === undefined) return undefined
-  // Only Linux spreads the connections of one port over several threads.
-  const shared = config[`gateways.${name}.workers`] > 1 && process.platform === 'linux'
+  const shared = countGateways(config, name) > 1
   const subprotocols = Object.keys(row.web).filter(Boolean)
   const load = once(row.load)
   return {

@@ -18,6 +18,7 @@ import type { Answer, RequestName } from '../../shared/bus/replies.ts'
 import { contiguousMax } from '../../shared/bus/slab-writer.ts'
 import { copyBytes } from '../../shared/bytes/copy.ts'
 import type { Gradual } from '../../shared/gradual.ts'
+import type { Limit } from '../../shared/limit-names.ts'
 import { mixHash, registryShard } from '../../shared/placement.ts'
 import type { BusConnection, ConnectionPart, Unsent } from './bus-connection.ts'
 import { Wait } from './bus-connection.ts'
@@ -46,6 +47,8 @@ export interface ChannelOptions {
   readonly onOpened?: (answer: Answer<'openChannel'>) => void
   /** What the client calls the channel. */
   readonly number?: number
+  /** The limit of the node that it counts for. */
+  readonly limit?: Limit | undefined
 }
 
 /** A message that lies in its slab already, but found no room in the ring. */
@@ -417,7 +420,7 @@ export class BusChannel implements ConnectionPart, Unsent {
     }
   }
 
-  private tellShards({ number, onOpened }: ChannelOptions): void {
+  private tellShards({ limit, number, onOpened }: ChannelOptions): void {
     const { connection, shard, slot } = this
     const { port } = connection
     const op = {
@@ -425,6 +428,7 @@ export class BusChannel implements ConnectionPart, Unsent {
       connection: connection.slot,
       channel: slot,
       ...(number === undefined ? {} : { number }),
+      ...(limit && { limit }),
     } as const
     for (let each = 0; each < port.shardCount; each++) {
       if (shard >= 0 && shard !== each) continue

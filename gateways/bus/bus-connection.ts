@@ -264,7 +264,7 @@ export class BusConnection implements ConnectionListener, Describable {
    */
   updateSecret(secret: string, done: (error: Refusal | undefined) => void): void {
     const { external, user } = this
-    if (external?.expiresAt === undefined) return this.recheckAccess(done)
+    if (external?.resourceServer === undefined) return this.recheckAccess(done)
     this.login({ ...external.credentials, password: secret }, ({ error }) => {
       if (error === undefined && this.user === user) return this.recheckAccess(done)
       this.user = user

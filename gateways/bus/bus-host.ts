@@ -2,6 +2,8 @@
 
 import type { GatewayPort } from '../../shared/bus/gateway-port.ts'
 import type { Refusal } from '../../shared/errors.ts'
+import type { Limit } from '../../shared/limit-names.ts'
+import type { Arrival } from '../../shared/links/migration.ts'
 import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
 import type { ClientFilter, ProtocolFacts, SocketFacts } from '../host/client-facts.ts'
 import type { GatewayHost, Peer } from '../host/protocol.ts'
@@ -41,8 +43,9 @@ export interface OpenOptions {
   /** For the counters; undefined: it counts as AMQP 0-9-1. */
   readonly protocol?: ClientProtocol
   /** See the request `openConnection`. */
-  readonly convertsHeaders?: boolean
   readonly ignoresLimits?: boolean
+  readonly limit?: Limit | undefined
+  readonly arrival?: Arrival | undefined
 }
 
 /** Events that a connection has not asked for. */

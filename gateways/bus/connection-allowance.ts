@@ -7,6 +7,7 @@ import type { GatewayPort } from '../../shared/bus/gateway-port.ts'
 import { NodeWord } from '../../shared/bus/link.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { connectionRefusal } from '../../shared/errors.ts'
+import { threadShare } from '../host/thread-share.ts'
 import type { BusHost } from './bus-host.ts'
 
 /** What this file needs of a BusConnection. */
@@ -86,7 +87,7 @@ class ConnectionAllowance {
     const added = Math.min(bytes, before + bytes - freeBytes)
     if (added <= 0) return true
     this.payRefunds(connection.host.now())
-    return this.addToUser(connection.user, added) <= this.heapBytesMax * userShare
+    return this.addToUser(connection.user, added) <= threadShare(this.heapBytesMax * userShare)
   }
 
   onClosed(connection: Connection): void {

@@ -24,6 +24,7 @@ const numbers: ReadonlySet<string> = new Set([
   'max-length-bytes',
   'stream-max-segment-size-bytes',
   'stream-filter-size-bytes',
+  'stream-initial-offset',
   'initial-cluster-size',
 ])
 

@@ -14,7 +14,7 @@ import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { ErrorFields, Log } from '../../shared/log.ts'
 import type { GatewayOptions, Service } from '../host/gateway.ts'
 import { Gateway } from '../host/gateway.ts'
-import type { HttpService } from '../host/http-requests.ts'
+import type { HttpService } from '../host/http/http-requests.ts'
 import { createLinkHost } from '../host/link-host.ts'
 import type { BackgroundWork, Peer, Protocol } from '../host/protocol.ts'
 import { systemTime } from '../host/time-source.ts'
@@ -147,8 +147,9 @@ export class NodeGateways implements EmbeddedGateways, TransportOwner {
   private async loadLinks(): Promise<Links> {
     const { startLinks } = await import('../links/index.ts')
     const { mqtt } = await import('../mqtt/index.ts')
+    const { openMqttState } = await import('../mqtt/operator/state.ts')
     const time = { ...systemTime, shardNow: () => this.host.clock.now() }
-    return startLinks(createLinkHost(this.start(linksGateway, { time }), mqtt))
+    return startLinks(createLinkHost(this.start(linksGateway, { time }), mqtt, openMqttState))
   }
 
   private startHttp(): Gateway {

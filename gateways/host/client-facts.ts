@@ -106,6 +106,8 @@ export interface TlsFacts {
 export interface CertificateFacts {
   readonly subject: string
   readonly issuer: string
+  /** In hexadecimal digits, without zeros in front. */
+  readonly serialNumber: string
   readonly validFrom: string
   readonly validTo: string
 }
@@ -125,6 +127,8 @@ export interface ProtocolFacts {
   readonly heartbeatSeconds: number
   /** Only clients of AMQP 1.0 have one. */
   readonly containerId?: string
+  /** What STOMP's CONNECTED has as `session`. */
+  readonly sessionId?: string
   readonly mqttSession?: { readonly name: string; readonly expirySeconds: number }
   /** The protocol cannot tell the client why its connection is closed. */
   readonly hearsNoReason?: boolean
@@ -147,6 +151,8 @@ export interface MqttSubscriptionFacts {
   readonly qos: number
   readonly noLocal: boolean
   readonly retainAsPublished: boolean
+  /** The subscription identifier, 0 if there is none. */
+  readonly id: number
   /** Undefined if messages go straight to the client. */
   readonly queue: string | undefined
 }

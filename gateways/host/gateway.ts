@@ -10,27 +10,27 @@ import type { LocalShard } from '../../shared/bus/local-shard.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../../shared/bus/mail.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { forAll } from '../../shared/countdown.ts'
-import { collectForMemoryAlarm } from '../../shared/garbage.ts'
 import type { Log } from '../../shared/log.ts'
+import { inCategory } from '../../shared/log.ts'
 import type { LogFiles } from '../../shared/stream/log-cursor.ts'
-import type { Listener } from './acceptor.ts'
-import { openHttpListeners, openListeners } from './acceptor.ts'
-import type { Pace } from './admission.ts'
+import { collectAsAsked } from '../../shared/system/garbage.ts'
+import type { Listener } from './admission/acceptor.ts'
+import { openHttpListeners, openListeners } from './admission/acceptor.ts'
+import type { Pace } from './admission/admission.ts'
 import { BlockPool } from './block-pool.ts'
-import { BusyPoll } from './busy-poll.ts'
 import { answerQuestions } from './client-lists.ts'
 import type { ConnectionOwner } from './connection.ts'
 import { Connection } from './connection.ts'
-import type { HttpService } from './http-requests.ts'
-import { HttpRequests } from './http-requests.ts'
+import type { HttpService } from './http/http-requests.ts'
+import { HttpRequests } from './http/http-requests.ts'
 import { createLimitedLog } from './limited-log.ts'
 import type { ListenerPlan } from './listener-plan.ts'
 import type { BackgroundWork, GatewayHost, Peer, Protocol } from './protocol.ts'
-import { StormGate } from './storm-gate.ts'
+import { BusyPoll } from './scheduling/busy-poll.ts'
 import { logFiles } from './stream-files.ts'
 import type { TimeSource } from './time-source.ts'
 import { systemTime } from './time-source.ts'
-import { checkTlsFiles } from './tls-files.ts'
+import { checkTlsFiles } from './tls/tls-files.ts'
 import type { Transport } from './transport.ts'
 import { TurnLoop } from './turn-loop.ts'
 
@@ -74,8 +74,8 @@ export class Gateway implements ConnectionOwner {
   readonly host: GatewayHost
   readonly pool: BlockPool
   readonly busyPoll: BusyPoll
-  readonly stormGate: StormGate
   readonly files: LogFiles
+  /** For the lines about connections. */
   readonly log: Log
   readonly settings: Readonly<Record<string, unknown>>
   private readonly services: readonly Service[]
@@ -110,17 +110,16 @@ export class Gateway implements ConnectionOwner {
     this.loop = new TurnLoop(new GatewayPort(start), time, localShard, isSliced)
     this.files = files
     this.pool = new BlockPool()
-    this.log = createLimitedLog(time, (level, msg, fields) =>
+    const log = createLimitedLog(time, (level, msg, fields) =>
       report({ report: 'log', level, msg, ...(fields === undefined ? {} : { fields }) }),
     )
+    this.log = inCategory(log, 'connection')
     this.settings = start.settings as Readonly<Record<string, unknown>>
     const pollMs = Number(this.settings['gateways.busy_poll_us'] ?? 0) / 1000
     this.busyPoll = new BusyPoll(time, pollMs, () => this.loop.pollBus())
-    const spreadMs = Number(this.settings['gateways.connection_storm_spread'] ?? 0)
-    this.stormGate = new StormGate(time, spreadMs, (step) => this.loop.slices.pace('accept', step))
     this.host = {
       port: this.loop.port,
-      log: this.log,
+      log,
       settings: this.settings,
       stopped: this.stopped.signal,
       now: () => time.now(),
@@ -150,10 +149,15 @@ export class Gateway implements ConnectionOwner {
   onMail(mail: GatewayMail): void {
     if (mail.mail === 'listen') void this.listen(mail)
     else if (mail.mail === 'listening') this.http?.onListening(mail)
+    else if (mail.mail === 'keepStatistics') this.http?.startService()
     else if (mail.mail === 'loadApi') this.http?.prepare()
     else if (mail.mail === 'reloadTls') for (const listener of this.listeners) listener.reloadTls()
-    else if (mail.mail === 'collectGarbage') collectForMemoryAlarm()
+    else if (mail.mail === 'ticketSecret')
+      for (const listener of this.listeners) listener.shareTickets?.(mail.secret)
+    else if (mail.mail === 'collectGarbage') collectAsAsked(mail)
     else if (mail.mail === 'members') this.http?.onMembers(mail.members)
+    else if (mail.mail === 'live') this.http?.onLive(mail.live)
+    else if (mail.mail === 'nodeAnswer') this.http?.onNodeAnswer(mail.id, mail.answer)
     else if (mail.mail === 'handingOver') {
       this.http?.endKeepAlive()
       // What links publish after the consumers have left would pass those by.
@@ -174,11 +178,9 @@ export class Gateway implements ConnectionOwner {
   private async listen({
     keptTlsFiles,
     checksAllTls,
+    joinsPorts,
   }: Extract<GatewayMail, { mail: 'listen' }>): Promise<void> {
     const pace: Pace = (kind, step) => this.loop.slices.pace(kind, step)
-    // Operators and health checks come by HTTP, and do not wait for a storm to pass.
-    const paceClients: Pace = (kind, step) =>
-      kind === 'accept' ? this.stormGate.admit(step) : pace(kind, step)
     const audit: Audit = (entry) => this.report({ report: 'audit', entry })
     try {
       if (checksAllTls) checkTlsFiles(this.settings as Config, keptTlsFiles)
@@ -188,7 +190,13 @@ export class Gateway implements ConnectionOwner {
           const accept = (transport: Transport, peer: Peer): void =>
             this.accept(transport, peer, service)
           this.onListening(
-            await openListeners({ ...plan, keptTlsFiles }, this.log, accept, paceClients, audit),
+            await openListeners(
+              { ...plan, keptTlsFiles, joinsPorts },
+              this.host.log,
+              accept,
+              pace,
+              audit,
+            ),
           )
         }
       }
@@ -197,7 +205,7 @@ export class Gateway implements ConnectionOwner {
         const onRequest: RequestListener = (request, response) =>
           this.http?.onRequest(protocol, request, response)
         this.onListening(
-          await openHttpListeners({ ...plan, keptTlsFiles }, this.log, onRequest, pace, audit),
+          await openHttpListeners({ ...plan, keptTlsFiles }, this.host.log, onRequest, pace, audit),
         )
       }
       this.report({ report: 'serving' })

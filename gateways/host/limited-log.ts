@@ -4,10 +4,11 @@
 import type { Log, LogFields, LogLevel } from '../../shared/log.ts'
 import { createLog, mapTexts, shortened } from '../../shared/log.ts'
 import { TokenBucket } from '../../shared/token-bucket.ts'
+import { threadShare } from './thread-share.ts'
 import type { TimeSource } from './time-source.ts'
 
 const burstLines = 2000
-const lineIntervalMs = 10
+const linesPerSecond = 100
 const summaryMs = 5000
 
 type Write = (level: LogLevel, msg: string, fields: LogFields | undefined) => void
@@ -20,7 +21,7 @@ export function createLimitedLog(time: TimeSource, write: Write): Log {
     const now = time.now()
     const kind = fields?.['code'] ?? level
     const limit = limits.get(kind) ?? {
-      bucket: new TokenBucket(burstLines, lineIntervalMs),
+      bucket: new TokenBucket(threadShare(burstLines), 1000 / threadShare(linesPerSecond)),
       dropped: 0,
     }
     limits.set(kind, limit)

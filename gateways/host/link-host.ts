@@ -2,9 +2,11 @@
 
 import type { Socket } from 'node:net'
 import type { Config } from '../../shared/config/schema.ts'
-import type { Pace } from './admission.ts'
+import type { LogFiles } from '../../shared/stream/log-cursor.ts'
+import type { Pace } from './admission/admission.ts'
 import { BusWaits } from './bus-waits.ts'
 import type { Gateway } from './gateway.ts'
+import type { MqttState, MqttStateHost } from './mqtt-state.ts'
 import { createPipe } from './pipe-transport.ts'
 import type { GatewayHost, Peer, Protocol, Session, SessionHost } from './protocol.ts'
 import { SocketTransport } from './transport.ts'
@@ -14,6 +16,7 @@ export interface LinkHost extends GatewayHost {
   /** For logins at this node. */
   readonly gateway: GatewayHost
   readonly pace: Pace
+  readonly files: LogFiles
   readonly whenMoved: BusWaits['whenMoved']
   /** At that time, whoever waits in `whenMoved` and every blocked session tries again. */
   wakeAt(at: number): void
@@ -21,6 +24,7 @@ export interface LinkHost extends GatewayHost {
   adopt(socket: Socket, createSession: (host: SessionHost) => Session): void
   /** Runs a session as an MQTT client of this node, without a socket and without a login. */
   connectMqtt(name: string, vhost: string, createSession: (host: SessionHost) => Session): void
+  mqttState(): MqttState
 }
 
 /** The limits that an operator has set for devices would make a bridge slow, or lose its backlog. */
@@ -32,16 +36,22 @@ const bridgeSettings: Partial<Config> = {
   'mqtt.slow_consumer_policy': 'drop',
 }
 
-export function createLinkHost(gateway: Gateway, mqtt: Protocol): LinkHost {
+export function createLinkHost(
+  gateway: Gateway,
+  mqtt: Protocol,
+  openMqttState: (host: MqttStateHost) => MqttState,
+): LinkHost {
   const { host, loop } = gateway
   const waits = new BusWaits(loop)
   let mqttForBridges: Protocol | undefined
+  const whenMoved: LinkHost['whenMoved'] = (proceed) => waits.whenMoved(proceed)
   return {
     ...host,
     settings: host.settings as Config,
     gateway: host,
+    files: gateway.files,
     pace: (kind, step) => loop.slices.pace(kind, step),
-    whenMoved: (proceed) => waits.whenMoved(proceed),
+    whenMoved,
     wakeAt: (at) => loop.time.callAt(at, () => loop.retryWaiting()),
     adopt: (socket, createSession) => {
       const transport = new SocketTransport(socket, false)
@@ -53,6 +63,11 @@ export function createLinkHost(gateway: Gateway, mqtt: Protocol): LinkHost {
       const peer = { ...peerOf({}), name, bridgeVhost }
       gateway.connect(server, peer, mqttForBridges)
       gateway.connect(client, peer, { name: 'link', createSession })
+    },
+    mqttState: () => {
+      // Whoever uses MQTT first on a thread gives it its settings.
+      mqttForBridges ??= startForBridges(gateway, mqtt)
+      return openMqttState({ ...host, whenMoved })
     },
   }
 }

@@ -3,7 +3,12 @@
 import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { ListenerRow, ServiceName } from '../../shared/config/services.ts'
-import { listenerHost, serviceListeners, tlsGroupOf } from '../../shared/config/services.ts'
+import {
+  listenerHost,
+  listenerSocketsMax,
+  serviceListeners,
+  tlsGroupOf,
+} from '../../shared/config/services.ts'
 import type { ListenerAddress } from '../../shared/config/setting.ts'
 import type { TlsGroup, TlsVersion } from '../../shared/config/tls-settings.ts'
 import { versionRange } from '../../shared/config/tls-settings.ts'
@@ -42,6 +47,10 @@ export interface WebPlan {
   readonly path: string
   /** The origins that may open a WebSocket. If the list is empty or has `*`, all may. */
   readonly origins: readonly string[]
+  /** Whether that list also keeps out clients without an origin. */
+  readonly needsOrigin?: boolean
+  /** The header `Strict-Transport-Security`, unless it is empty. */
+  readonly hsts?: string
   /**
    * The sub-protocols that are served. A client that asks for none gets the service's own protocol.
    */
@@ -62,7 +71,7 @@ export interface ListenerPlan {
    */
   readonly protocol: string
   readonly name: string
-  /** The address to listen on. Empty for all interfaces, IPv6 and IPv4. */
+  /** The address to listen on. Empty for all interfaces, IPv6 and IPv4; `unix:PATH` for a Unix socket. */
   readonly host: string
   readonly port: number
   readonly backlog: number
@@ -70,6 +79,8 @@ export interface ListenerPlan {
   readonly keepAlive: boolean
   /** Whether several threads listen on the same port. */
   readonly shared: boolean
+  /** Another of those threads has opened it. Otherwise the port has to be free. */
+  readonly joinsPorts?: boolean | undefined
   /** The nodes of a cluster listen at this address, and forward clients (forwarded-listener.ts). */
   readonly forwarded?: boolean
   /** If every connection begins with a PROXY header: how long that may take, in milliseconds. */
@@ -78,6 +89,7 @@ export interface ListenerPlan {
   readonly trustedProxies?: readonly string[]
   /** How many sockets one address may have open, if that is limited. */
   readonly socketsPerAddress?: number | undefined
+  readonly socketsMax?: number
   readonly tls: TlsPlan | undefined
   /** The listener begins with these if the files on disk are unusable. */
   readonly keptTlsFiles?: KeptTlsFiles | undefined
@@ -117,6 +129,7 @@ export function planListeners(
       // Forwarded sockets are counted by the node that has accepted them.
       socketsPerAddress:
         Number.isFinite(perAddress) && !isClustered(config) ? perAddress : undefined,
+      socketsMax: listenerSocketsMax(config, row),
       tls: tls && { ...tls, allowsPlain: plainPorts.includes(String(address.port)) },
       web,
       requestMs: config['management.tcp.request_timeout'],
@@ -132,6 +145,8 @@ function planWeb(
   return {
     path: config[`${web}.ws_path`],
     origins: config[`${web}.allow_origins`],
+    needsOrigin: config[`${web}.strict_origin_validation`],
+    hsts: config[`${web}.hsts.policy`],
     subprotocols,
     binary: web === 'web_mqtt' || config['web_stomp.ws_frame'] === 'binary',
     payloadBytesMax: config[`${web}.ws_opts.max_frame_size`],

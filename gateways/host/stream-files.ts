@@ -1,8 +1,8 @@
 // Reads the files of streams, for sessions that send their contents as they are.
 
 import fs, { close, fstatSync, readdirSync, readSync } from 'node:fs'
-import { openForConsumer } from '../../shared/descriptor-budget.ts'
 import type { LogFiles } from '../../shared/stream/log-cursor.ts'
+import { openForConsumer } from '../../shared/system/descriptor-budget.ts'
 
 export const logFiles: LogFiles = {
   list: (folder) => readdirSync(folder),

@@ -2,15 +2,15 @@
 
 import { writeSync } from 'node:fs'
 import type { Socket } from 'node:net'
-import { descriptorOf } from '../../shared/descriptor-budget.ts'
+import { descriptorOf } from '../../shared/system/node-internals.ts'
+import type { Strangers } from './admission/strangers.ts'
+import { onLoggedIn, strangersOf } from './admission/strangers.ts'
 import type { SocketFacts } from './client-facts.ts'
 import type { AcceptedSocket } from './read-buffer.ts'
 import { adoptSocket } from './read-buffer.ts'
-import type { Strangers } from './strangers.ts'
-import { onLoggedIn, strangersOf } from './strangers.ts'
-import { sendTcpAck } from './tcp-acks.ts'
-import { tlsFactsOf } from './tls-facts.ts'
-import { encryptInParts } from './tls-writes.ts'
+import { sendTcpAck } from './scheduling/tcp-acks.ts'
+import { tlsFactsOf } from './tls/tls-facts.ts'
+import { encryptInParts } from './tls/tls-writes.ts'
 
 /** The events of a transport. */
 export interface TransportEvents {

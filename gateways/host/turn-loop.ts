@@ -9,8 +9,8 @@
 import type { GatewayPort } from '../../shared/bus/gateway-port.ts'
 import type { LocalShard } from '../../shared/bus/local-shard.ts'
 import type { BlockOutbox } from './outbox.ts'
-import type { StepKind } from './slice-scheduler.ts'
-import { SliceScheduler } from './slice-scheduler.ts'
+import type { StepKind } from './scheduling/slice-scheduler.ts'
+import { SliceScheduler } from './scheduling/slice-scheduler.ts'
 import type { TimeSource } from './time-source.ts'
 
 /** What the loop needs of a connection. */
@@ -121,9 +121,9 @@ export class TurnLoop {
     })
   }
 
-  /** Whether bulk work of this thread waits for eager clients. */
+  /** Whether the shard of this thread holds back bulk work for other clients. */
   isBulkPaused(): boolean {
-    return this.slices.isPaused || this.localShard?.isPaused() === true
+    return this.localShard?.isPaused() === true
   }
 
   isSlicing(): boolean {

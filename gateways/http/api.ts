@@ -4,19 +4,26 @@ import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { CommandName, CommandOf, CommandReplies } from '../../shared/bus/commands.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { Refusal } from '../../shared/errors.ts'
+import type { Principal } from '../../shared/topology/permissions.ts'
 import {
   checkAccess,
+  checkTopicAccess,
   hasTopicPermissions,
   permissionFor,
 } from '../../shared/topology/permissions.ts'
 import type { ExchangeRecord, VhostRecord } from '../../shared/topology/records.ts'
-import type { Access as ResourceAccess, ResourceKind } from '../../shared/topology/rights.ts'
+import type {
+  Permission,
+  Access as ResourceAccess,
+  ResourceKind,
+} from '../../shared/topology/rights.ts'
 import { rightsOf } from '../../shared/topology/rights.ts'
 import type { Topology } from '../../shared/topology/topology.ts'
-import type { HttpHost } from '../host/http-app.ts'
+import type { HttpHost } from '../host/http/http-app.ts'
 import type { MqttState } from '../host/mqtt-state.ts'
 import type { Access, ApiUser } from './access.ts'
 import { hasAccess, readsVhost, visibleVhost, visibleVhosts } from './access.ts'
+import { actingUser } from './acting-user.ts'
 import { noSuch, notAuthorised, notFound, refusedError } from './api-error.ts'
 import { BusSession } from './bus-session.ts'
 import type { Catalog } from './catalog.ts'
@@ -97,10 +104,14 @@ export class Api {
   /** Carries out an operator's command. Throws an ApiError if it is refused. */
   command<K extends CommandName>(command: CommandOf<K>): Promise<CommandReplies[K]> {
     return new Promise((resolve, reject) => {
-      this.host.port.command<K>(command, (answer) => {
-        if (answer.error === undefined) resolve(answer as CommandReplies[K])
-        else reject(refusedError(answer.error))
-      })
+      this.host.port.command<K>(
+        command,
+        (answer) => {
+          if (answer.error === undefined) resolve(answer as CommandReplies[K])
+          else reject(refusedError(answer.error))
+        },
+        actingUser(),
+      )
       this.host.flushSoon()
     })
   }
@@ -158,20 +169,30 @@ export class Api {
       throw notAuthorised(`User is limited by topic permissions on exchange '${name}'`)
   }
 
+  /** As `checkAccess`, for messages of an exchange with this routing key. */
+  async checkKey(
+    request: FastifyRequest,
+    { name, type, vhost }: ExchangeRecord,
+    key: string,
+    access: 'read' | 'write',
+  ): Promise<void> {
+    await this.checkAccess(request, 'exchange', name, access)
+    if (type !== 'topic') return
+    const who = await principalFor(request.user, vhost.name, { kind: 'topic', name, access, key })
+    const refusal = checkTopicAccess(this.topology.users, who, vhost.name, name, key, access)
+    if (refusal !== undefined) throw refusedError(refusal)
+  }
+
   /** Why a user does not have that access to a queue or exchange; undefined if they do. */
   async refusalOf(
-    { external, grant, name: user }: ApiUser,
+    user: ApiUser,
     vhost: string,
     kind: ResourceKind,
     name: string,
     access: ResourceAccess,
   ): Promise<Refusal | undefined> {
-    const rights = grant && rightsOf(grant)
-    if (rights?.answers !== undefined && external !== undefined) {
-      const asked = [permissionFor(kind, name, access)]
-      rights.answers.add(asked, await external.allows(vhost, asked))
-    }
-    return checkAccess(this.topology.users, { user, rights }, vhost, kind, name, access)
+    const who = await principalFor(user, vhost, permissionFor(kind, name, access))
+    return checkAccess(this.topology.users, who, vhost, kind, name, access)
   }
 
   /** An external user with their rights in the vhost that the path names, or else in all. */
@@ -183,17 +204,14 @@ export class Api {
 
   /** The vhost that the path names, if the user may look at what is declared there. */
   openVhostOf(request: FastifyRequest): VhostRecord {
-    const vhost = this.topology.vhosts.get(vhostNameIn(request) as string)
-    if (vhost === undefined) {
-      const isChange = ['PUT', 'POST'].includes(request.method)
-      throw isChange ? noSuch('virtual host', vhostNameIn(request)) : notFound()
-    }
-    if (!readsVhost(this.topology, request.user, vhost.name)) {
-      throw notAuthorised(
-        `user '${request.user.name}' has no permissions in the virtual host '${vhost.name}'`,
-      )
-    }
-    return vhost
+    const { user } = request
+    const name = vhostNameIn(request) as string
+    // As in RabbitMQ, the answer does not tell whether another tenant has a vhost of that name.
+    if (!readsVhost(this.topology, user, name))
+      throw notFound(`user '${user.name}' has no permissions in a virtual host '${name}'`)
+    const vhost = this.topology.vhosts.get(name)
+    if (vhost !== undefined) return vhost
+    throw ['PUT', 'POST'].includes(request.method) ? noSuch('virtual host', name) : notFound()
   }
 
   /** The vhost that the path names, or all that are open to the user if it names none. */
@@ -224,6 +242,18 @@ export class Api {
       ? visibleVhosts(this.topology, request.user)
       : [this.vhostOf(request)]
   }
+}
+
+/** The user with their rights, which have the answer of their backend about that permission. */
+async function principalFor(
+  { external, grant, name: user }: ApiUser,
+  vhost: string,
+  permission: Permission,
+): Promise<Principal> {
+  const rights = grant && rightsOf(grant)
+  if (rights?.answers !== undefined && external !== undefined)
+    rights.answers.add([permission], await external.allows(vhost, [permission]))
+  return { user, rights }
 }
 
 /** The vhost that a request is about: by its path, or as the management page chooses one for all lists. */

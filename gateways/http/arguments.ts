@@ -1,6 +1,6 @@
 // Arguments of queues, exchanges and bindings, and headers of messages, in the bodies of requests.
 
-import type { JsonObject } from '../../shared/message/json-table.ts'
+import type { JsonObject, Nulls } from '../../shared/message/json-table.ts'
 import {
   JsonTableError,
   tableFromJson as readTable,
@@ -17,9 +17,9 @@ export function tableToJson(table: FieldTable): Record<string, unknown> {
 }
 
 /** The table that a JSON object stands for; `what` names it in errors. Throws a 400. */
-export function tableFromJson(json: unknown, what: string): FieldTable {
+export function tableFromJson(json: unknown, what: string, nulls?: Nulls): FieldTable {
   try {
-    return readTable(json, what)
+    return readTable(json, what, nulls)
   } catch (error) {
     if (error instanceof JsonTableError) throw badRequest(error.message)
     throw error
@@ -27,9 +27,9 @@ export function tableFromJson(json: unknown, what: string): FieldTable {
 }
 
 /** The arguments in the body of a declaration. Throws a 400. */
-export function argumentsOf(body: JsonObject): FieldTable {
+export function argumentsOf(body: JsonObject, nulls?: Nulls): FieldTable {
   const json = body['arguments'] ?? {}
   if (JSON.stringify(json).length > argumentsLengthMax)
     throw badRequest(`arguments may have at most ${argumentsLengthMax} characters of JSON`)
-  return tableFromJson(json, 'arguments')
+  return tableFromJson(json, 'arguments', nulls)
 }

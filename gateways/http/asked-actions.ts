@@ -3,7 +3,7 @@
 
 import type { ClusterMember, NodeAction } from '../../shared/cluster.ts'
 import { actionRefusal } from '../../shared/cluster.ts'
-import type { HttpHost } from '../host/http-app.ts'
+import type { HttpHost } from '../host/http/http-app.ts'
 import { badRequest, notFound, unavailable } from './api-error.ts'
 import { memberNamed } from './cluster.ts'
 

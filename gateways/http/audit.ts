@@ -3,11 +3,12 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { detailsOf } from '../../shared/audit.ts'
 import { keepNewest } from '../../shared/keep-newest.ts'
-import { clientAddressOf } from '../host/request-source.ts'
+import { clientAddressOf } from '../host/http/request-source.ts'
 import { hasAccess } from './access.ts'
-import type { Api } from './api.ts'
-import { paramsOf, queryOf } from './api.ts'
+import type { Api, Query } from './api.ts'
+import { bodyOf, paramsOf, queryOf } from './api.ts'
 import { refusedLogins } from './authentication.ts'
+import { readAddress, shownAddress } from './migration/address.ts'
 
 /** The fields of bodies that are told. Others may be passwords, messages or URIs with credentials. */
 const toldFields = [
@@ -24,6 +25,8 @@ const toldFields = [
   'definition',
   'tracing',
   'destination',
+  'from',
+  'to',
   'ackmode',
   'count',
 ]
@@ -98,10 +101,13 @@ function valuesOf(request: FastifyRequest): Record<string, string> {
     body,
     routeOptions: { url = '' },
   } = request
-  const fields = url.includes('-limits/') ? ['value'] : toldFields
+  if (/\/api\/migration\/(plan|start)$/.test(url)) return sourceValues(bodyOf(request))
+  const ofMethod = request.method === 'PATCH' ? ['arguments'] : toldFields
+  const usual = url.includes('/api/migration/') ? ['force'] : ofMethod
+  const fields = /-limits\/|\/settings\//.test(url) ? ['value'] : usual
   const values = Object.entries({
     ...detailsOf(body, fields),
-    ...detailsOf(queryOf(request), definitionsPath.test(url) ? ['plan', 'prune'] : []),
+    ...detailsOf(queryOf(request), definitionsPath.test(url) ? ['plan', 'prune'] : ['preview']),
   })
   const passwords = Object.keys(detailsOf(body, ['password', 'password_hash']))
   if (url.includes('/users/') && passwords.length > 0) values.push(['sets_password', true])
@@ -112,4 +118,10 @@ function valuesOf(request: FastifyRequest): Record<string, string> {
   return Object.fromEntries(
     safe.map(([name, value]) => [name, typeof value === 'string' ? value : JSON.stringify(value)]),
   )
+}
+
+/** The address of an old broker has its password. */
+function sourceValues({ from, vhosts = [] }: Query): Record<string, string> {
+  const [url = ''] = readAddress(String(from)).urls
+  return { from: shownAddress(url), vhosts: JSON.stringify(vhosts) }
 }

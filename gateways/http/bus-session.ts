@@ -5,7 +5,7 @@ import type { Answer, Replies, RequestName } from '../../shared/bus/replies.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { registryShard } from '../../shared/placement.ts'
 import { BusConnection, Wait } from '../bus/bus-connection.ts'
-import type { HttpHost } from '../host/http-app.ts'
+import type { HttpHost } from '../host/http/http-app.ts'
 import type { ApiUser } from './access.ts'
 import type { ApiError } from './api-error.ts'
 import { refusedError } from './api-error.ts'
@@ -15,7 +15,7 @@ export type SessionOp<K extends RequestName> = Omit<OpOf<K>, 'connection'>
 
 export class BusSession {
   readonly bus: BusConnection
-  private readonly host: HttpHost
+  readonly host: HttpHost
   /** Those who wait for something that will not come if the connection is ended. */
   private readonly waiting: Set<(error: ApiError) => void>
   /** Why the connection was ended before its time. */

@@ -7,7 +7,7 @@ import { lowFollowers } from '../../shared/cluster.ts'
 import { shardGroups } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { groupOfShard, registryGroup } from '../../shared/placement.ts'
-import type { HttpHost } from '../host/http-app.ts'
+import type { HttpHost } from '../host/http/http-app.ts'
 import { nodeName } from './node-name.ts'
 
 interface OnShard {
@@ -120,6 +120,7 @@ export function memberJson(member: ClusterMember): Record<string, unknown> {
       uptime: process.uptimeMs,
       processors: process.processors,
       db_dir: process.dataDir,
+      log_files: process.logFiles,
       mem_used: process.memoryUsed,
       mem_limit: process.memoryLimit,
       mem_alarm: member.isMemoryHigh,

@@ -16,7 +16,7 @@ type Declared = VhostRecord | RouteTarget
 const epoch = randomUUID().slice(0, 8)
 
 /** That of a binding is made of its two ends. */
-export function markOf(...records: readonly Declared[]): string {
+export function declaredMarkOf(...records: readonly Declared[]): string {
   return records
     .map((record) => ('kind' in record && !isStored(record) ? `${epoch}-${record.id}` : record.id))
     .join('.')
@@ -26,6 +26,6 @@ export function markOf(...records: readonly Declared[]): string {
 export function markCondition({ query }: FastifyRequest, ...records: readonly Declared[]): SameIds {
   const { mark } = query as { readonly mark?: unknown }
   if (mark === undefined) return {}
-  if (mark !== markOf(...records)) throw refusedError(declaredAgain)
+  if (mark !== declaredMarkOf(...records)) throw refusedError(declaredAgain)
   return { ifIds: records.map(({ id }) => id) }
 }

@@ -2,7 +2,7 @@
 
 import type { Limits } from '../../shared/bus/commands.ts'
 import type { Limit } from '../../shared/limit-names.ts'
-import { countedBy, nodeLimit } from '../../shared/limit-names.ts'
+import { countedBy, nodeLimit, ownLimit, ownLimitNames } from '../../shared/limit-names.ts'
 import type { Api } from './api.ts'
 
 const nodeLimitNames = [
@@ -22,7 +22,8 @@ export function limitsOf(
 ): Limit[] {
   if (scope === 'node') {
     const all = nodeLimitNames.map((name) => nodeLimit(name, settings[name]))
-    return all.filter(({ max }) => Number.isFinite(max))
+    const own = ownLimitNames.flatMap((name) => ownLimit(settings, name) ?? [])
+    return [...all.filter(({ max }) => Number.isFinite(max)), ...own]
   }
   const limits: Limits = topology[`${scope}s`].get(owner)?.limits ?? {}
   // A publish rate refuses nobody, and a negative value is no limit.
@@ -58,8 +59,7 @@ function knownUse({ statistics, topology }: Api, { name, owner }: Limit): number
       return topology.vhosts.size
     case 'max-queues':
       return topology.vhosts.get(owner)?.queues.size ?? 0
-    case 'max-connections':
-    case 'max-channels':
+    default:
       return undefined
   }
 }

@@ -5,7 +5,7 @@ import { pack, unpack } from '../../shared/bus/control.ts'
 import type { LinkQuestion, LinkStatus } from '../../shared/links/status.ts'
 import { linksGateway } from '../../shared/links/status.ts'
 import { registryShard } from '../../shared/placement.ts'
-import type { HttpHost } from '../host/http-app.ts'
+import type { HttpHost } from '../host/http/http-app.ts'
 import { refusedError } from './api-error.ts'
 
 /** The list is empty as long as the node has not started that gateway. */

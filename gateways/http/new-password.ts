@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto'
 import { parseExpiry } from '../../shared/definitions/password-json.ts'
 import type { StoredPassword } from '../../shared/topology/passwords.ts'
-import { hashPassword, passwordProblem, scryptAlgorithm } from '../../shared/topology/passwords.ts'
+import { hashPassword, isSlowHash, passwordProblem } from '../../shared/topology/passwords.ts'
 import { loginsOf } from '../login/logins.ts'
 import type { Api, Query } from './api.ts'
 import { badRequest } from './api-error.ts'
@@ -18,10 +18,9 @@ export async function hashNewPassword(
 ): Promise<StoredPassword> {
   const problem = passwordProblem(password, api.settings)
   if (problem !== undefined) throw badRequest(problem)
-  const passwordHash =
-    hashingAlgorithm === scryptAlgorithm
-      ? await loginsOf(api.host).hashByScrypt(password)
-      : hashPassword(password, hashingAlgorithm, randomBytes)
+  const passwordHash = isSlowHash({ hashingAlgorithm })
+    ? await loginsOf(api.host).hashSlowly(password, hashingAlgorithm)
+    : hashPassword(password, hashingAlgorithm, randomBytes)
   return { passwordHash, hashingAlgorithm }
 }
 

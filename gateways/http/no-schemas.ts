@@ -1,5 +1,5 @@
 // Routes check their input themselves, to answer as RabbitMQ does. So no server needs Fastify's compilers of
-// JSON schemas, which are a third of the code that it would load, and the build leaves them out.
+// JSON schemas, which are a third of the code that it would load.
 
 import type { FastifyServerOptions } from 'fastify'
 
@@ -9,5 +9,5 @@ export const noSchemas: Pick<FastifyServerOptions, 'schemaController'> = {
 }
 
 function refuse(): never {
-  throw new Error('a route cannot have a schema, because the build leaves the compilers out')
+  throw new Error('a route cannot have a schema, because the compilers are not loaded')
 }

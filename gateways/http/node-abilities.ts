@@ -24,17 +24,23 @@ const builtInPlugins: readonly string[] = [
   'rabbitmq_delayed_message_exchange',
   'rabbitmq_federation',
   'rabbitmq_federation_management',
+  'rabbitmq_jms_topic_exchange',
   'rabbitmq_message_deduplication',
   'rabbitmq_random_exchange',
+  'rabbitmq_recent_history_exchange',
   'rabbitmq_shovel',
   'rabbitmq_shovel_management',
 ]
 
-export function enabledPlugins(listening: readonly ListeningAddress[]): readonly string[] {
+export function enabledPlugins(
+  listening: readonly ListeningAddress[],
+  config: Config,
+): readonly string[] {
   const served = listening.flatMap(({ protocol }) => {
     const plugin = protocolPlugins[protocol.replace(/^https/, 'http').replace(/\/ssl$/, '')]
     return plugin === undefined ? [] : [plugin]
   })
+  if (config['event_exchange.enabled']) served.push('rabbitmq_event_exchange')
   return [...new Set([...served, ...builtInPlugins])].sort()
 }
 

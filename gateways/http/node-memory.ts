@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs'
 import { getHeapStatistics } from 'node:v8'
-import { residentBytes } from '../../shared/resident-bytes.ts'
-import type { HttpHost } from '../host/http-app.ts'
+import { residentBytes } from '../../shared/system/resident-bytes.ts'
+import type { HttpHost } from '../host/http/http-app.ts'
 
 /** Parts of the resident memory in bytes. Together they are all of it. */
 export interface MemoryParts {

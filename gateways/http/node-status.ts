@@ -6,10 +6,10 @@ import { Alarm, NodeWord } from '../../shared/bus/link.ts'
 import { wallNow } from '../../shared/bus/wall-clock.ts'
 import type { ClusterMember } from '../../shared/cluster.ts'
 import type { Config } from '../../shared/config/schema.ts'
-import { descriptorBudget } from '../../shared/descriptor-budget.ts'
-import { residentBytes } from '../../shared/resident-bytes.ts'
+import { descriptorBudget } from '../../shared/system/descriptor-budget.ts'
+import { residentBytes } from '../../shared/system/resident-bytes.ts'
 import { volumeOf } from '../../shared/volume.ts'
-import type { HttpHost } from '../host/http-app.ts'
+import type { HttpHost } from '../host/http/http-app.ts'
 
 export interface NodeStatus {
   readonly uptimeMs: number

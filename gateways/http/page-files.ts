@@ -26,7 +26,7 @@ export function addPageRoutes(server: FastifyInstance): void {
   server.get('/', async (request, reply) => {
     reply.headers({
       'content-security-policy': withFrameAncestors(contentPolicy, reply),
-      'referrer-policy': 'no-referrer',
+      'referrer-policy': reply.getHeader('referrer-policy') ?? 'no-referrer',
       'cross-origin-opener-policy': 'same-origin',
     })
     return redirectToFolder(request, reply) ?? page.send(request, reply, 'index.html')

@@ -39,7 +39,7 @@ const values: Readonly<Record<string, (settings: QueueSettings) => unknown>> = {
   'message-deduplication': ({ deduplication }) => deduplication !== undefined || undefined,
 }
 
-/** `consumerTimeoutMs` is that of queues which do not set one. */
+/** `consumerTimeoutMs` is that of quorum queues which do not set one. */
 export function effectiveSettings(
   queue: QueueRecord,
   consumerTimeoutMs: number,
@@ -57,7 +57,7 @@ export function effectiveSettings(
     return value === undefined ? [] : [[key, { value, source: sourceOf(key, value) }] as const]
   })
   if (settings.type === 'stream') return Object.fromEntries(found)
-  const timeout = settings.consumerTimeoutMs ?? consumerTimeoutMs
+  const timeout = settings.consumerTimeoutMs ?? (settings.type === 'quorum' ? consumerTimeoutMs : 0)
   const source = sourceOf('consumer-timeout', timeout)
   return Object.fromEntries([...found, ['consumer-timeout', { value: timeout, source }]])
 }

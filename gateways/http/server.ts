@@ -9,6 +9,7 @@ import type { Config } from '../../shared/config/schema.ts'
 import { nameBytesMax } from '../../shared/topology/name-lengths.ts'
 import type { Access } from './access.ts'
 import { checkAccess } from './access.ts'
+import { trackActingUsers } from './acting-user.ts'
 import { limitAnonymousRequests } from './anonymous-requests.ts'
 import type { Api } from './api.ts'
 import { paramsOf } from './api.ts'
@@ -31,6 +32,7 @@ export type ServerSettings = Pick<
   | 'management.cors.allow_origins'
   | 'management.cors.max_age'
   | 'management.headers.frame_options'
+  | 'management.headers.referrer_policy'
   | 'management.hsts.policy'
 >
 
@@ -76,6 +78,7 @@ export async function createServer(api: Api, settings: ServerSettings): Promise<
     else admitted.then(() => done(), done)
   })
   api.memory.addHooks(server, (reply) => admitAgain(api, reply))
+  if (api.settings['event_exchange.enabled']) trackActingUsers(server)
   // JSON is always in UTF-8, and some clients compare the type as a whole.
   server.addHook('onSend', async (_request, reply, payload) => {
     const type = reply.getHeader('content-type')
@@ -190,6 +193,8 @@ function addHeaders(request: FastifyRequest, reply: FastifyReply, settings: Serv
   })
   const hsts = settings['management.hsts.policy']
   if (hsts !== '') reply.header('strict-transport-security', hsts)
+  const referrer = settings['management.headers.referrer_policy']
+  if (referrer !== '') reply.header('referrer-policy', referrer)
   const { origin } = request.headers
   const origins = settings['management.cors.allow_origins']
   if (origin === undefined || origin === 'null') return

@@ -6,7 +6,7 @@ import { createSecureContext } from 'node:tls'
 import type { Config } from '../../shared/config/schema.ts'
 import { versionRange } from '../../shared/config/tls-settings.ts'
 import { checkKeyPair, requirePem } from '../../shared/tls-check.ts'
-import { withoutDhe } from '../host/outgoing-tls.ts'
+import { withoutDhe } from '../host/tls/outgoing-tls.ts'
 import type { Warn } from './backend.ts'
 import { renewedFiles } from './renewed-files.ts'
 

@@ -18,9 +18,9 @@ export interface Identity {
 export interface ExternalLogin {
   /** What the client has logged in with, but for the password. */
   readonly credentials: Credentials
-  /** When the token expires, in milliseconds since 1970; undefined if there is no token. */
+  /** When the token expires, in milliseconds since 1970; undefined if there is none, or it never does. */
   readonly expiresAt: number | undefined
-  /** The resource server that has accepted the token. */
+  /** The resource server that has accepted the token; undefined if there is no token. */
   readonly resourceServer?: string | undefined
   /** Whether the permissions are those of the internal user of that name. */
   readonly hasInternalPermissions: boolean

@@ -52,8 +52,8 @@ export class InternalBackend implements Backend {
     const { hashingAlgorithm, passwordHash } = stored
     if (!isSlowHash(stored)) return verifyPassword(password, passwordHash, hashingAlgorithm)
     return this.verified.get(
-      [passwordHash, password],
-      () => this.threads.verifyPassword(password, passwordHash),
+      [hashingAlgorithm, passwordHash, password],
+      () => this.threads.verifyPassword(password, stored),
       passwordHash,
     )
   }

@@ -8,6 +8,8 @@ import { fileURLToPath } from 'node:url'
 import { Piscina } from 'piscina'
 import type { Config } from '../../shared/config/schema.ts'
 import type { Log } from '../../shared/log.ts'
+import type { StoredPassword } from '../../shared/topology/passwords.ts'
+import { threadShare } from '../host/thread-share.ts'
 import type { Backend } from './backend.ts'
 import type { BackendWarning, RemoteName } from './login-worker.ts'
 
@@ -41,7 +43,7 @@ export class LoginThreads {
     this.hashes = new Piscina({
       ...shared,
       workerData: { config, niceness: 5 },
-      maxThreads: Math.min(4, Math.ceil(availableParallelism() / 2)),
+      maxThreads: threadShare(Math.min(4, Math.ceil(availableParallelism() / 2))),
       idleTimeout: hashIdleMs,
     })
     this.requests.on('message', ({ backend, text }: BackendWarning) =>
@@ -58,12 +60,12 @@ export class LoginThreads {
     }
   }
 
-  hashPassword(password: string): Promise<string> {
-    return this.hashes.run(password, { name: 'hash' })
+  hashPassword(password: string, algorithm: string): Promise<string> {
+    return this.hashes.run([password, algorithm], { name: 'hash' })
   }
 
-  verifyPassword(password: string, hash: string): Promise<boolean> {
-    return this.hashes.run([password, hash, Date.now() + this.waitMsMax], { name: 'verify' })
+  verifyPassword(password: string, stored: StoredPassword): Promise<boolean> {
+    return this.hashes.run([password, stored, Date.now() + this.waitMsMax], { name: 'verify' })
   }
 
   close(): void {

@@ -1,9 +1,12 @@
 // The entry of the threads that do the slow parts of logins. Each export is a task of their pools.
 
+import { randomBytes } from 'node:crypto'
 import { getPriority, setPriority } from 'node:os'
 import { parentPort } from 'node:worker_threads'
 import { workerData } from 'piscina'
 import type { Config } from '../../shared/config/schema.ts'
+import type { StoredPassword } from '../../shared/topology/passwords.ts'
+import { hashPassword, scryptAlgorithm, verifyPassword } from '../../shared/topology/passwords.ts'
 import type { AccessRequest, Account, Backend, Denial, LoginRequest } from './backend.ts'
 import { HttpBackend } from './http-backend.ts'
 import { LdapBackend } from './ldap/ldap-backend.ts'
@@ -45,12 +48,15 @@ export async function allows([name, account, request]: [
   return (await backendOf(name).allows?.(account, request)) === true
 }
 
-export function hash(password: string): string {
-  return hashByScrypt(password)
+export function hash([password, algorithm]: [string, string]): string {
+  if (algorithm === scryptAlgorithm) return hashByScrypt(password)
+  return hashPassword(password, algorithm, randomBytes)
 }
 
 /** A client that has waited beyond `deadline` is gone, and hashing for it would only delay others. */
-export function verify([password, stored, deadline]: [string, string, number]): boolean {
+export function verify([password, stored, deadline]: [string, StoredPassword, number]): boolean {
   if (Date.now() > deadline) throw new Error('too many passwords wait to be verified')
-  return verifyByScrypt(password, stored)
+  const { hashingAlgorithm, passwordHash } = stored
+  if (hashingAlgorithm === scryptAlgorithm) return verifyByScrypt(password, passwordHash)
+  return verifyPassword(password, passwordHash, hashingAlgorithm)
 }

@@ -8,6 +8,7 @@ import { connectionRefusal } from '../../shared/errors.ts'
 import { registryShard } from '../../shared/placement.ts'
 import { isLoopback } from '../host/peer-address.ts'
 import type { GatewayHost } from '../host/protocol.ts'
+import { threadShare } from '../host/thread-share.ts'
 import type { BackendChain } from './backend-chain.ts'
 import type { Credentials } from './credentials.ts'
 import type { LoginAnswer } from './identity.ts'
@@ -57,7 +58,7 @@ export class Logins {
   private checkIfRoom(credentials: Credentials, done: (answer: LoginAnswer) => void): void {
     const { address, clientId = '', password = '', user, vhost = '' } = credentials
     const bytes = bytesPerLogin + user.length + password.length + vhost.length + clientId.length
-    if (this.waiting * bytes > waitingBytesMax) {
+    if (this.waiting * bytes > threadShare(waitingBytesMax)) {
       this.host.log.warn(`login is refused: ${tooManyText}`, { code: 'login_refused', address })
       setImmediate(() => {
         done({ error: connectionRefusal('unavailable', 'ACCESS_REFUSED', tooManyText) })
@@ -137,8 +138,8 @@ export class Logins {
     })
   }
 
-  async hashByScrypt(password: string): Promise<string> {
-    return (await this.loadChain()).threads.hashPassword(password)
+  async hashSlowly(password: string, algorithm: string): Promise<string> {
+    return (await this.loadChain()).threads.hashPassword(password, algorithm)
   }
 
   private check(

@@ -2,6 +2,6 @@
 
 import { lookup } from 'node:dns/promises'
 import type { LookupFunction } from 'node:net'
-import { sharedLookups, socketLookup } from '../../shared/name-lookups.ts'
+import { sharedLookups, socketLookup } from '../../shared/system/name-lookups.ts'
 
 export const serverLookup: LookupFunction = socketLookup(sharedLookups(lookup))

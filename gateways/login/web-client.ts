@@ -1,18 +1,19 @@
 // HTTP requests to a web service or an identity provider, with keep-alive, a timeout and a limit on
 // the size of answers. `fetch` cannot be given a certificate authority or a limit of connections.
-// Redirects are not followed, since requests carry passwords.
+// Redirects are left to the caller, since requests may carry passwords.
 
 import type { AgentOptions, IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:http'
 import type { Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
-import { createTlsAgent } from '../host/outgoing-tls.ts'
+import { createTlsAgent } from '../host/tls/outgoing-tls.ts'
 import type { CurrentTls } from './client-tls.ts'
 import { serverLookup } from './server-lookup.ts'
 
 export interface WebAnswer {
   readonly status: number
   readonly body: string
+  readonly location: string | undefined
 }
 
 interface WebLimits {
@@ -51,7 +52,8 @@ export class WebClient {
           throw new Error(`the answer has more than ${answerBytesMax} bytes`)
         chunks.push(chunk)
       }
-      return { status: response.statusCode ?? 0, body: Buffer.concat(chunks).toString() }
+      const { headers, statusCode: status = 0 } = response
+      return { status, body: Buffer.concat(chunks).toString(), location: headers.location }
     } catch (error) {
       if (signal.aborted) closeIdle(this.agentFor(url))
       const { code, message } = error as NodeJS.ErrnoException

@@ -10,6 +10,7 @@ import { MqttConnection } from './session/connection.ts'
 import { ThreadCounters } from './session/counters.ts'
 import { KeyValueClient } from './session/key-value-client.ts'
 import { MessageView } from './session/message-view.ts'
+import { MigrationNotes } from './session/migration-notes.ts'
 import { Qos0Deliveries } from './session/qos0-delivery.ts'
 import { RetainedStore } from './session/retained-store.ts'
 import { Retries } from './session/retries.ts'
@@ -73,6 +74,7 @@ function createThread(
     retained,
     retries,
     sharedQueues,
+    notes: new MigrationNotes(store),
     bans: new BanList(settings),
     vhosts: new VhostChoice(port, clock, settings.vhost),
     sys: new SysTopics(counters, deliveries, settings, clock.now()),

@@ -12,7 +12,6 @@
 
 import { copyBytes } from '../../../shared/bytes/copy.ts'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
-import { isUtf8 } from '../../../shared/bytes/utf8.ts'
 import type { ByteView } from '../../../shared/bytes/view.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
 import { ReplyCode } from '../../../shared/errors.ts'
@@ -318,7 +317,8 @@ export class FrameDecoder {
     return view.getUint8(at + 12)
   }
 
-  // basic.publish: ticket u16, exchange shortstr, routing key shortstr, bits u8
+  // basic.publish: ticket u16, exchange shortstr, routing key shortstr, bits u8. As in RabbitMQ, this is
+  // the only method whose names need not be UTF-8.
   private parsePublish(view: DataView, argsAt: number, argsSize: number): FrameKind {
     const bitsAt = argsAt + argsSize - 1
     const exchangeAndKeyAt = argsAt + 2
@@ -329,8 +329,6 @@ export class FrameDecoder {
     if (keyAt >= bitsAt) return badMethod(BASIC_PUBLISH)
     const keySize = view.getUint8(keyAt)
     if (keyAt + 1 + keySize !== bitsAt) return badMethod(BASIC_PUBLISH)
-    if (!isAscii(view, exchangeAndKeyAt, bitsAt))
-      checkNames(this.bytes, exchangeAndKeyAt + 1, keyAt, bitsAt)
     const bits = view.getUint8(bitsAt)
     this.exchangeAndKeyAt = exchangeAndKeyAt
     this.exchangeAndKeySize = bitsAt - exchangeAndKeyAt
@@ -482,22 +480,6 @@ export class FrameDecoder {
     this.at = 0
     this.end = joined.length
     this.source = Source.none
-  }
-}
-
-// HOT: four bytes at a time. The range takes in the length bytes of both names, which are below 128
-// nearly always; where one is not, checkNames decides.
-function isAscii(view: DataView, from: number, to: number): boolean {
-  let seen = 0
-  let at = from
-  for (; at + 4 <= to; at += 4) seen |= view.getInt32(at)
-  for (; at < to; at++) seen |= view.getUint8(at)
-  return (seen & 0x8080_8080) === 0
-}
-
-function checkNames(bytes: Uint8Array, exchangeAt: number, keyAt: number, end: number): void {
-  if (!isUtf8(bytes, exchangeAt, keyAt) || !isUtf8(bytes, keyAt + 1, end)) {
-    throw new DecodeError(ReplyCode.FRAME_ERROR, 'Malformed UTF-8 in shortstr')
   }
 }
 

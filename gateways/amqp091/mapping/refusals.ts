@@ -17,6 +17,13 @@ export function deliveryTimedOut(channel: number, timeoutMs: number): PeerError 
   )
 }
 
+export function transactionTooLong(max: number): PeerError {
+  return channelError(
+    'PRECONDITION_FAILED',
+    `transaction has reached the maximum of ${max} uncommitted publishes`,
+  )
+}
+
 export function messageTooLarge(size: number, max: number): PeerError {
   return channelError(
     'PRECONDITION_FAILED',

@@ -59,4 +59,5 @@ const CAPABILITIES = [
   'authentication_failure_close',
   'per_consumer_qos',
   'direct_reply_to',
+  'accept_consumer_cancel_ok',
 ] as const

@@ -31,6 +31,9 @@ function dispatch(channel: Channel, method: Method): PeerError | undefined {
       return consume(channel, method)
     case 'basic.cancel':
       return cancel(channel, method)
+    // Some clients answer when the broker cancels a consumer, which has ended here by then.
+    case 'basic.cancel-ok':
+      return undefined
     case 'basic.get':
       return get(channel, method)
     case 'basic.qos':
@@ -110,8 +113,6 @@ function forgetIdsThenCommit(
   const op = { op: 'sync', channel: channel.bus.slot, atOnce: true, leaving } as const
   channel.request(shard, op, (answer) => {
     if (answer.error !== undefined) return failMethod(channel, 'tx.commit', answer.error)
-    // The leader of a cluster may be of a build that forgets an id only with its message.
-    if (answer.hasForgotten !== true) settleDeferred(channel, transaction)
     forgetIdsThenCommit(channel, transaction, others)
   })
 }

@@ -75,6 +75,7 @@ export class Channel
     this.owner = owner
     this.bus = new BusChannel(client.bus, this, {
       number,
+      limit: client.settings.channelLimit,
       onOpened: ({ error }) => owner.onOpened(this, error),
     })
     this.content = new ContentAssembly(client, this)

@@ -36,6 +36,8 @@ export function consume(
   const shard = isForReplies ? channel.bus.slot % bus.port.shardCount : bus.shardOf(queue)
   const consumer = new Consumer(client, channel, tag, shard, isForReplies)
   consumers.set(tag, consumer)
+  const canBeCancelled =
+    client.settings.cancelsOnTimeout && client.capabilities.consumerCancelNotify
   const op = {
     op: 'consume',
     channel: channel.bus.slot,
@@ -45,6 +47,7 @@ export function consume(
     noAck: method.noAck,
     exclusive: method.exclusive,
     prefetch: channel.prefetch,
+    onTimeout: canBeCancelled ? 'cancel' : undefined,
     arguments: wireArguments(method.arguments),
   } as const
   channel.request(shard, op, (reply) => {

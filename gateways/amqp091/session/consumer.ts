@@ -7,12 +7,16 @@ import { shortstrBytes } from '../../../shared/bytes/utf8.ts'
 import type { ByteView } from '../../../shared/bytes/view.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
 import type { BusChannel } from '../../bus/bus-channel.ts'
-import { hasCounts } from '../../bus/delivery-counts.ts'
 import type { UnackedTags } from '../../bus/unacked-tags.ts'
 import type { ChannelTally } from './channel-tally.ts'
 import type { AmqpClient } from './client.ts'
 import type { CopiedMessage } from './delivery.ts'
-import { writeCopiedDelivery, writeCountedDelivery, writeDelivery } from './delivery.ts'
+import {
+  getsHeaders,
+  writeCopiedDelivery,
+  writeDelivery,
+  writeDeliveryWithHeaders,
+} from './delivery.ts'
 import type { GlobalPrefetch } from './global-prefetch.ts'
 import { ReplyOrder } from './reply-order.ts'
 
@@ -78,8 +82,8 @@ export class Consumer implements DeliveryEvents {
     } else channel.tally.deliveredNoAck++
     const redelivered = (flags & EntryFlag.redelivered) !== 0
     if (redelivered) channel.tally.redelivered++
-    if (hasCounts(flags)) {
-      writeCountedDelivery(client, channel.number, this.tagView.bytes, tag, flags, link, at)
+    if (getsHeaders(client, flags)) {
+      writeDeliveryWithHeaders(client, channel.number, this.tagView.bytes, tag, flags, link, at)
       return
     }
     writeDelivery(client, channel.number, this.tagView, tag, redelivered, link, at)

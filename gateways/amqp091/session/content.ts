@@ -26,6 +26,7 @@ import {
   messageTooLarge,
   propertiesTooLarge,
   tooMuchUnfinished,
+  transactionTooLong,
 } from '../mapping/refusals.ts'
 import type { AmqpClient } from './client.ts'
 import type { PublishFacts } from './publish-properties.ts'
@@ -134,11 +135,12 @@ export class ContentAssembly {
       return messageTooLarge(bodySize, client.settings.messageSizeMax)
     }
     scan.scanView(view, decoder.propsAt, decoder.propsSize)
-    channel.transaction?.onProperties(bytes, scan)
+    const tooMany = channel.transaction && this.joinTransaction(channel.transaction, bytes)
+    if (tooMany !== undefined) return tooMany
     let props = view
     let { propsAt, propsSize } = decoder
     let extraSize = 0
-    if (needsCheck(scan)) {
+    if (needsCheck(scan) || client.settings.interceptor !== undefined) {
       const error = this.prepareProperties(decoder)
       if (error !== undefined) return error
       props = viewOf(stored.props)
@@ -166,6 +168,15 @@ export class ContentAssembly {
     return undefined
   }
 
+  /** For a publish whose properties were just scanned. */
+  private joinTransaction(transaction: Transaction, bytes: Uint8Array): PeerError | undefined {
+    const max = this.client.settings.transactionMessagesMax
+    if (this.channel.bus.published - transaction.publishedBefore >= max)
+      return transactionTooLong(max)
+    transaction.onProperties(bytes, scan)
+    return undefined
+  }
+
   /** Copies the names, since the bytes that hold them are about to be used again. */
   saveNames(): void {
     if (this.state !== ContentState.header || this.names === this.savedNames) return
@@ -186,8 +197,10 @@ export class ContentAssembly {
       return messageTooLarge(bodySize, this.client.settings.messageSizeMax)
     }
     scan.scan(decoder.bytes, decoder.propsAt, decoder.propsSize)
-    this.channel.transaction?.onProperties(decoder.bytes, scan)
-    const error = this.prepareProperties(decoder)
+    const { transaction } = this.channel
+    const error =
+      (transaction && this.joinTransaction(transaction, decoder.bytes)) ??
+      this.prepareProperties(decoder)
     if (error !== undefined) return error
     const { props, propsAt, propsSize } = stored
     const extraSize = stored.extra.length
@@ -292,7 +305,16 @@ export class ContentAssembly {
   // they came, or rewritten.
   private prepareProperties(decoder: FrameDecoder): PeerError | undefined {
     stored.set(decoder.bytes, decoder.propsAt, decoder.propsSize)
-    return needsCheck(scan) ? checkProperties(this.client, this.channel, scan, stored) : undefined
+    const { client } = this
+    const error = needsCheck(scan) ? checkProperties(client, this.channel, scan, stored) : undefined
+    const { interceptor } = client.settings
+    if (error !== undefined || interceptor === undefined) return error
+    const { props, propsAt, propsSize } = stored
+    const given = props.subarray(propsAt, propsAt + propsSize)
+    const stamped = interceptor.stampProperties(given, client.host.wall())
+    stored.replace(stamped, 0, stamped.length)
+    scan.scan(stamped, 0, stamped.length)
+    return undefined
   }
 
   private scannedFlags(): number {

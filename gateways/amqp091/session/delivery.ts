@@ -7,7 +7,8 @@ import { EntryFlag, entryWords, extentWords } from '../../../shared/bus/wire.ts'
 import { shortstrBytes } from '../../../shared/bytes/utf8.ts'
 import type { ByteView } from '../../../shared/bytes/view.ts'
 import { withHeaders } from '../../../shared/message/properties.ts'
-import { countHeaders, hasCounts } from '../../bus/delivery-counts.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import { deliveryHeaders, hasCounts } from '../../bus/delivery-counts.ts'
 import {
   copyBody,
   copyOut,
@@ -84,11 +85,14 @@ export function writeDelivery(
   client.out.touch()
 }
 
-/**
- * Does the same for a message with delivery counts, which the client gets as headers. `flags` are
- * those of the record.
- */
-export function writeCountedDelivery(
+// HOT: once per delivery
+/** Whether the client gets delivery counts or the time as headers. `flags` are those of the record. */
+export function getsHeaders(client: AmqpClient, flags: number): boolean {
+  return hasCounts(flags) || client.settings.tellsSentTime
+}
+
+/** Does the same as `writeDelivery` for a message that `getsHeaders`. */
+export function writeDeliveryWithHeaders(
   client: AmqpClient,
   channel: number,
   consumerTag: Uint8Array,
@@ -111,7 +115,7 @@ export function writeCountedDelivery(
     link.words[at + 1] as number,
     exchangeAndKeySize,
   )
-  writeContent(client, channel, link, at, withCounts(client, link, at, flags))
+  writeContent(client, channel, link, at, deliveredProps(client, link, at, flags))
   client.out.touch()
 }
 
@@ -160,7 +164,8 @@ export function writeCopiedDelivery(
     0,
     names.length,
   )
-  writeHeader(client, channel, body.length, props, 0, props.length)
+  const sent = withHeaders(props, 0, props.length, headersFor(client, 0))
+  writeHeader(client, channel, body.length, sent, 0, sent.length)
   for (let at = 0; at < body.length; at += bodyFrameMax) {
     const size = Math.min(body.length - at, bodyFrameMax)
     out.reserve(FRAME_OVERHEAD)
@@ -197,7 +202,7 @@ export function writeGetOk(
     exchangeAndKeySize,
     ready,
   )
-  const props = hasCounts(flags) ? withCounts(client, link, at, flags) : undefined
+  const props = getsHeaders(client, flags) ? deliveredProps(client, link, at, flags) : undefined
   writeContent(client, channel, link, at, props)
   client.out.touch()
 }
@@ -228,12 +233,21 @@ export function writeReturn(
   client.out.touch()
 }
 
-/** The properties, with headers for the delivery counts. */
-function withCounts(client: AmqpClient, link: GatewayLink, at: number, flags: number): Uint8Array {
+/** The properties of a message that `getsHeaders`. */
+function deliveredProps(
+  client: AmqpClient,
+  link: GatewayLink,
+  at: number,
+  flags: number,
+): Uint8Array {
   const { words } = link
   const entry = client.arena.slab(words[at] as number)
   const propsAt = (words[at + 1] as number) + (words[at + 2] as number) + (words[at + 3] as number)
-  return withHeaders(entry, propsAt, words[at + 4] as number, countHeaders(flags))
+  return withHeaders(entry, propsAt, words[at + 4] as number, headersFor(client, flags))
+}
+
+function headersFor({ host, settings }: AmqpClient, flags: number): FieldTable {
+  return deliveryHeaders(flags, settings.tellsSentTime ? host.wall() : undefined)
 }
 
 // Whether a delivery fits into one part of the outbox, with its body in one frame.

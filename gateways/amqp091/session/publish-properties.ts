@@ -10,7 +10,7 @@ import { ReplyCode } from '../../../shared/errors.ts'
 import { expirationFault, expiryMsMax } from '../../../shared/message/expiration.ts'
 import { FieldTag, readValue } from '../../../shared/message/field-table.ts'
 import type { PropertyScan } from '../../../shared/message/properties.ts'
-import { withoutHeader, withReplyTo } from '../../../shared/message/properties.ts'
+import { withoutHeader, writeWithReplyTo } from '../../../shared/message/properties.ts'
 import { fieldTypeName } from '../../../shared/message/value.ts'
 import {
   invalidExpiration,
@@ -94,8 +94,9 @@ export function checkProperties(
     if (channel.replyTo === undefined) return noReplyConsumer()
     channel.onRequest(props, scan)
     const { props: bytes, propsAt, propsSize } = stored
-    const rewritten = withReplyTo(bytes, propsAt, propsSize, channel.replyTo)
-    stored.replace(rewritten, 0, rewritten.length)
+    rewritten.at = 0
+    writeWithReplyTo(rewritten, bytes, propsAt, propsSize, channel.replyTo)
+    stored.replace(rewritten.bytes, 0, rewritten.at)
   }
   return undefined
 }
@@ -150,8 +151,8 @@ function takeFurtherKeys(scan: PropertyScan, stored: StoredProperties): PeerErro
   }
   if (keys.length > 0) stored.extra = encodeKeys(keys)
   if (scan.bccAt >= 0) {
-    const rewritten = withoutHeader(props, propsAt, propsSize, 'BCC')
-    stored.replace(rewritten, 0, rewritten.length)
+    const without = withoutHeader(props, propsAt, propsSize, 'BCC')
+    stored.replace(without, 0, without.length)
   }
   return undefined
 }
@@ -199,4 +200,6 @@ function isText(bytes: Uint8Array, at: number, size: number, text: string): bool
   return true
 }
 
+/** It serves all publishes of the thread, since the properties are copied before the next frame is read. */
+const rewritten = new Writer()
 const noBytes = new Uint8Array(0)

@@ -103,6 +103,9 @@ export class FrameDecoder {
   linkCredit: number = ABSENT
   drain: number = ABSENT
   echo: number = ABSENT
+  /** Where its properties lie in `bytes`. Both are the same if the field is left out. */
+  propertiesAt = 0
+  propertiesEnd = 0
 
   private chunk: Uint8Array = NO_BYTES
   private view: DataView = viewOf(NO_BYTES)
@@ -307,6 +310,9 @@ export class FrameDecoder {
     this.uint()
     this.drain = this.truth()
     this.echo = this.truth()
+    this.propertiesAt = this.pos
+    if (this.fields > 0) this.skip()
+    this.propertiesEnd = this.pos
     this.leaveList(end)
     this.endFrame()
     return FrameKind.flow

@@ -87,3 +87,6 @@ function named(kind: 'queue', name: string | undefined, declares: boolean): Addr
   if (name === undefined || name === '') return undefined
   return { kind, name, routingKey: name, declares }
 }
+
+/** The names of reply queues (direct reply-to) begin with this. */
+export const replyPrefix = 'amq.rabbitmq.reply-to.'

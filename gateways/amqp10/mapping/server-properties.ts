@@ -4,10 +4,15 @@
 import { hostname } from 'node:os'
 import type { AmqpMap } from '../../../shared/amqp10/value.ts'
 import { symbol, utf8 } from '../../../shared/amqp10/value.ts'
+import { nodeNameOn } from '../../../shared/node-name.ts'
 import type { Amqp10Settings } from './settings.ts'
 
-/** We support link pairs (for management), and targets without an address. */
-export const CAPABILITIES: readonly string[] = ['LINK_PAIR_V1_0', 'ANONYMOUS-RELAY']
+/** We support link pairs (for management), targets without an address, and `x-opt-delivery-time`. */
+export const CAPABILITIES: readonly string[] = [
+  'LINK_PAIR_V1_0',
+  'ANONYMOUS-RELAY',
+  'DELAYED_DELIVERY',
+]
 
 /**
  * The properties of our open. In one that precedes a refusal, the reason stands behind the version.
@@ -30,7 +35,7 @@ export function serverProperties(settings: Amqp10Settings, refusal: string | und
 
 /** The name of this node, as the leader of its queues. */
 export function nodeName(): string {
-  return `warren@${hostname().split('.')[0] ?? ''}`
+  return nodeNameOn(hostname())
 }
 
 /** The vhost that the hostname in a client's open selects. */

@@ -1,5 +1,7 @@
 // The settings of AMQP 1.0. They are read once for each gateway thread.
 
+import type { IncomingInterceptor } from '../../bus/incoming-interceptor.ts'
+import { incomingInterceptorOf } from '../../bus/incoming-interceptor.ts'
 import type { Values } from '../../host/setting-lookup.ts'
 import { flag, integer, text, words } from '../../host/setting-lookup.ts'
 
@@ -22,6 +24,8 @@ export interface Amqp10Settings {
   readonly linkCreditMax: number
   readonly incomingWindowMax: number
   readonly addressV1Permitted: boolean
+  readonly interceptor: IncomingInterceptor | undefined
+  readonly tellsSentTime: boolean
 }
 
 /** Reads the settings. One that is missing or of the wrong type has its default. */
@@ -44,5 +48,7 @@ export function readSettings(values: Values): Amqp10Settings {
     linkCreditMax: integer(values, 'max_link_credit'),
     incomingWindowMax: integer(values, 'max_incoming_window'),
     addressV1Permitted: flag(values, 'deprecated_features.permit.amqp_address_v1'),
+    interceptor: incomingInterceptorOf(values),
+    tellsSentTime: flag(values, 'message_interceptors.outgoing.timestamp.enabled'),
   }
 }

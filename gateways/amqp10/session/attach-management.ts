@@ -48,7 +48,7 @@ export function attachManagement(session: SessionState, frame: Attach): AmqpErro
     handle,
     role: !role,
     sndSettleMode: SndSettleMode.settled,
-    rcvSettleMode: 0,
+    rcvSettleMode: role ? (frame.rcvSettleMode ?? 0) : 0,
     source: source ?? composite('source', {}),
     target: target ?? composite('target', {}),
     initialDeliveryCount: role ? 0 : undefined,

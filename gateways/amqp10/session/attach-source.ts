@@ -11,20 +11,23 @@ import { Descriptor } from '../codec/spec.ts'
 import { isVersion2, parseAddressV1, parseSource } from '../mapping/address.ts'
 import type { AmqpError } from '../mapping/conditions.ts'
 import { amqpError, Condition, fromRefusal } from '../mapping/conditions.ts'
+import { deferralTokens } from '../mapping/deferral.ts'
 import type { ParsedFilter } from '../mapping/filter/filter-set.ts'
 import { hasJmsSelector, parseFilter } from '../mapping/filter/filter-set.ts'
 import { OUTCOMES } from '../mapping/outcome.ts'
 import type { Attach } from './attach-frame.ts'
 import { propertyOf, refuseAttach, terminusOf } from './attach-frame.ts'
-import { declareThen, ensureQueue, queueDeclare } from './attach-target.ts'
+import { declareThen, ensureQueue } from './attach-target.ts'
 import {
   dynamicNodeProperties,
   dynamicQueueName,
   temporaryQueue,
+  temporaryTerminus,
   volatileQueue,
 } from './dynamic-node.ts'
 import { SndSettleMode } from './incoming-link.ts'
 import { OutgoingLink } from './outgoing-link.ts'
+import { queueDeclare } from './queue-declare.ts'
 import type { SessionState } from './session-state.ts'
 
 type Source = Composite<'source'>
@@ -127,15 +130,7 @@ function attachDynamic(
     return amqpError(Condition.notImplemented, 'Dynamic source not supported')
   }
   const queue = dynamicQueueName(session.client.containerId, frame.name)
-  const created = {
-    address: utf8(queueAddress(queue)),
-    durable: 0,
-    expiryPolicy: 'link-detach',
-    timeout: 0,
-    dynamic: true,
-    dynamicNodeProperties,
-    capabilities: [temporaryQueue],
-  }
+  const created = temporaryTerminus(queue)
   declareThen(session, frame, queueDeclare(session, queue, false, true, true), () =>
     consume(session, frame, { queue, source: created, dynamic: true }),
   )
@@ -195,6 +190,7 @@ function addConsumer(session: SessionState, frame: Attach, requested: RequestedS
     exclusive: false,
     prefetch: 0,
     credited: true,
+    onTimeout: 'pause',
     arguments: argumentsOf(frame, filter),
   } as const
   session.busChannel.request(shard, op, (reply) => {
@@ -263,7 +259,13 @@ function answerByQueueType(
       capabilities: requested.dynamic ? [temporaryQueue] : undefined,
     }
     const properties = stream && filter.faults.length > 0 ? ignored(filter) : undefined
-    answer(session, frame, source, stream ? streamCapabilities : undefined, properties)
+    answer(
+      session,
+      frame,
+      source,
+      reply.error === undefined ? linkCapabilities[reply.type] : undefined,
+      properties,
+    )
     link.onAttached()
   })
 }
@@ -281,14 +283,14 @@ function answer(
   offeredCapabilities: readonly string[] | undefined,
   properties?: AmqpMap,
 ): void {
-  const { name, handle, sndSettleMode, target } = frame
+  const { name, handle, sndSettleMode, rcvSettleMode, target } = frame
   const settled = sndSettleMode === SndSettleMode.settled
   session.client.send(session.channel, 'attach', {
     name,
     handle,
     role: false,
     sndSettleMode: settled ? SndSettleMode.settled : SndSettleMode.unsettled,
-    rcvSettleMode: 0,
+    rcvSettleMode: rcvSettleMode ?? 0,
     source: composite('source', source),
     target,
     initialDeliveryCount: 0,
@@ -298,4 +300,9 @@ function answer(
   })
 }
 
-const streamCapabilities: readonly string[] = ['AMQP_FILTEX_PROP_V1_0', 'AMQP_FILTEX_SQL_V1_0']
+/** By the type of the queue. */
+const linkCapabilities = {
+  classic: undefined,
+  quorum: [deferralTokens],
+  stream: ['AMQP_FILTEX_PROP_V1_0', 'AMQP_FILTEX_SQL_V1_0'],
+} as const

@@ -1,8 +1,7 @@
 // Attaches a link on which the client sends: finds out where its messages go.
 
-import { queueAddress } from '../../../shared/amqp10/address-parts.ts'
 import type { Described } from '../../../shared/amqp10/value.ts'
-import { textOf, utf8 } from '../../../shared/amqp10/value.ts'
+import { textOf } from '../../../shared/amqp10/value.ts'
 import type { OpOf } from '../../../shared/bus/control.ts'
 import type { RequestName } from '../../../shared/bus/replies.ts'
 import { utf8Size } from '../../../shared/bytes/utf8.ts'
@@ -10,14 +9,15 @@ import type { Refusal } from '../../../shared/errors.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import { composite } from '../codec/composite.ts'
 import type { Composite } from '../codec/spec.ts'
-import { isVersion2, parseAddressV1, parseTarget } from '../mapping/address.ts'
+import { isVersion2, parseAddressV1, parseTarget, replyPrefix } from '../mapping/address.ts'
 import type { AmqpError } from '../mapping/conditions.ts'
 import { amqpError, Condition, fromRefusal } from '../mapping/conditions.ts'
 import type { Attach } from './attach-frame.ts'
 import { refuseAttach, terminusOf } from './attach-frame.ts'
-import { dynamicNodeProperties, dynamicQueueName, temporaryQueue } from './dynamic-node.ts'
+import { dynamicQueueName, temporaryQueue, temporaryTerminus } from './dynamic-node.ts'
 import type { Destination } from './incoming-link.ts'
 import { IncomingLink, SndSettleMode } from './incoming-link.ts'
+import { queueDeclare, replyQueueCheck } from './queue-declare.ts'
 import type { SessionState } from './session-state.ts'
 
 export function attachTarget(session: SessionState, frame: Attach): AmqpError | undefined {
@@ -40,9 +40,6 @@ export function attachTarget(session: SessionState, frame: Attach): AmqpError | 
   else declareV1(session, frame, destination, destination.declare)
   return undefined
 }
-
-/** The names of reply queues (direct reply-to) begin with this. */
-const replyPrefix = 'amq.rabbitmq.reply-to.'
 
 interface RequestedTarget extends Destination {
   /** The queue that has to be declared first. */
@@ -109,27 +106,6 @@ export function ensureQueue(
   })
 }
 
-/** The request that declares a classic queue without arguments. */
-export function queueDeclare(
-  session: SessionState,
-  queue: string,
-  durable: boolean,
-  exclusive: boolean,
-  generated = false,
-): OpOf<'queueDeclare'> {
-  return {
-    op: 'queueDeclare',
-    connection: session.client.bus.slot,
-    queue,
-    generated,
-    passive: false,
-    durable,
-    exclusive,
-    autoDelete: false,
-    arguments: [],
-  }
-}
-
 /** Sends a declaration, then calls `next`. If it is refused, the attach is refused too. */
 export function declareThen<K extends RequestName>(
   session: SessionState,
@@ -150,9 +126,7 @@ function refuseDeclaration(session: SessionState, frame: Attach, refusal: Refusa
 
 function check(session: SessionState, frame: Attach, destination: Destination): void {
   if (destination.queue?.startsWith(replyPrefix) === true) {
-    // The registry does not know reply queues, so a passive declaration asks for them.
-    const { queue } = destination
-    const op = { ...queueDeclare(session, queue, false, false), passive: true }
+    const op = replyQueueCheck(session, destination.queue)
     declareThen(session, frame, op, () => checkTarget(session, frame, destination, undefined))
   } else checkTarget(session, frame, destination, destination.queue)
 }
@@ -185,15 +159,7 @@ function attachDynamic(
     return amqpError(Condition.notImplemented, 'Dynamic target not supported')
   }
   const queue = dynamicQueueName(session.client.containerId, frame.name)
-  const created = composite('target', {
-    address: utf8(queueAddress(queue)),
-    durable: 0,
-    expiryPolicy: 'link-detach',
-    timeout: 0,
-    dynamic: true,
-    dynamicNodeProperties,
-    capabilities: [temporaryQueue],
-  })
+  const created = composite('target', temporaryTerminus(queue))
   declareThen(session, frame, queueDeclare(session, queue, false, true, true), () => {
     const link = accept(session, frame, { exchange: '', routingKey: queue, queue }, created)
     link.dynamicQueue = queue

@@ -52,8 +52,7 @@ function checkAttach(frame: Attach): AmqpError | undefined {
   if ((unsettled ?? []).length > 0 || frame.incompleteUnsettled === true) {
     return amqpError(Condition.notImplemented, 'Link recovery not supported')
   }
-  // Only senders are refused here: a receiver that asks for `second` gets `first`, as in RabbitMQ
-  // 4.3.
+  // A receiver may have `second`: we settle each delivery whose outcome it sends unsettled.
   if (!role && frame.rcvSettleMode === 1 && sndSettleMode !== 1) {
     return amqpError(Condition.notImplemented, 'rcv-settle-mode second not supported')
   }

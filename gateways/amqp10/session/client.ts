@@ -20,6 +20,8 @@ import type { Amqp10Settings } from '../mapping/settings.ts'
 export interface ClientOwner {
   /** An operator ends the connection, or its vhost or user was deleted. */
   onForced(error: Refusal): void
+  /** Another connection of the same container wants to be its only one. */
+  onClientIdWanted(): void
   /** Ends the connection with an error. */
   fail(error: AmqpError): void
   describe(): ProtocolFacts | undefined

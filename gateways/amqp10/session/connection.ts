@@ -19,6 +19,7 @@ import type { Composite, Performative } from '../codec/spec.ts'
 import type { AmqpError } from '../mapping/conditions.ts'
 import { amqpError, Condition, toComposite } from '../mapping/conditions.ts'
 import type { Amqp10Settings } from '../mapping/settings.ts'
+import { containerTakenOver, failedProperties } from '../mapping/sole-connection.ts'
 import { attach } from './attach.ts'
 import type { ClientOwner } from './client.ts'
 import { Amqp10Client } from './client.ts'
@@ -183,6 +184,12 @@ export class Amqp10Connection implements Session, HandshakeOwner, FrameOwner, Cl
     this.fail(amqpError(Condition.internalError, `Connection forced: "${explanationOf(error)}"`))
   }
 
+  /** For ClientOwner. The connection may itself still wait for an earlier one to go. */
+  onClientIdWanted(): void {
+    if (this.wanted) this.refuseContainer(containerTakenOver)
+    else this.fail(containerTakenOver)
+  }
+
   /** For ClientOwner. */
   describe(): ProtocolFacts | undefined {
     if (this.phase !== 'running') return undefined
@@ -222,6 +229,13 @@ export class Amqp10Connection implements Session, HandshakeOwner, FrameOwner, Cl
     this.enter('refused')
     this.giveUpAt = this.host.now() + refusedMs
     this.atDeadline = (): void => this.closeWith(error)
+  }
+
+  /** For HandshakeOwner. The standard wants this close at once. */
+  refuseContainer(error: AmqpError): void {
+    this.logError(error)
+    this.handshake.sendOpen(error.description, failedProperties)
+    this.closeWith(error)
   }
 
   /** For FrameOwner. */

@@ -1,10 +1,12 @@
 // The way from the first protocol header to our open.
 //
-//   saslHeader -> saslInit -> (login) -> amqpHeader -> open -> done
+//   saslHeader -> saslInit -> (login) -> amqpHeader -> open -> (vhost, sole connection) -> done
 
 import { toTable } from '../../../shared/amqp10/fields.ts'
+import type { AmqpMap } from '../../../shared/amqp10/value.ts'
 import { encodeUtf8 } from '../../../shared/bytes/utf8.ts'
 import type { Refusal } from '../../../shared/errors.ts'
+import { registryShard } from '../../../shared/placement.ts'
 import { givenNameIn, keepTable } from '../../bus/kept-table.ts'
 import { offeredMechanisms, readCredentials } from '../../login/sasl.ts'
 import { FrameType } from '../codec/frame.ts'
@@ -13,6 +15,14 @@ import type { Composite, Performative } from '../codec/spec.ts'
 import type { AmqpError } from '../mapping/conditions.ts'
 import { amqpError, Condition, fromRefusal } from '../mapping/conditions.ts'
 import { CAPABILITIES, serverProperties, vhostOf } from '../mapping/server-properties.ts'
+import type { SolePolicy } from '../mapping/sole-connection.ts'
+import {
+  clientIdOf,
+  containerInUse,
+  soleCapability,
+  solePolicyOf,
+  soleProperties,
+} from '../mapping/sole-connection.ts'
 import type { Amqp10Client } from './client.ts'
 
 /** The codes of sasl-outcome that we use. */
@@ -35,6 +45,8 @@ export interface HandshakeOwner {
   onOpened(open: Composite<'open'>): void
   /** The client may not have what it asks for. It gets an open that says so, then a close. */
   refuse(error: AmqpError): void
+  /** The same for a client that cannot be the only one of its container. */
+  refuseContainer(error: AmqpError): void
 }
 
 type Step = 'saslHeader' | 'saslInit' | 'amqpHeader' | 'open' | 'done'
@@ -48,6 +60,7 @@ export class Handshake {
   private readonly owner: HandshakeOwner
   /** The highest channel number. */
   channelMax: number
+  private solePolicy: SolePolicy | undefined = undefined
 
   constructor(client: Amqp10Client, owner: HandshakeOwner) {
     this.client = client
@@ -142,6 +155,7 @@ export class Handshake {
     const frameMax = open.maxFrameSize ?? Number.POSITIVE_INFINITY
     const idle = open.idleTimeOut ?? 0
     client.containerId = open.containerId
+    this.solePolicy = solePolicyOf(open)
     client.properties = keepTable(toTable(open.properties ?? []))
     this.channelMax = Math.min(open.channelMax ?? 0xffff, settings.sessionsMax - 1)
     if (frameMax < FRAME_MIN_MAX) {
@@ -164,30 +178,55 @@ export class Handshake {
     const options = { vhost, name: client.host.peer.name, givenName, protocol: 'amqp10' } as const
     client.bus.open(options, ({ error }) => {
       if (!owner.wanted) return
-      if (error !== undefined) {
-        owner.refuse(openRefusal(error, vhost))
-        return
-      }
-      this.step = 'done'
-      owner.setFrames(FrameType.amqp, client.settings.frameMax)
-      this.sendOpen()
-      owner.onOpened(open)
+      if (error !== undefined) owner.refuse(openRefusal(error, vhost))
+      else if (this.solePolicy === undefined) this.finish(open)
+      else this.takeContainer(open)
     })
+  }
+
+  /** No user can close the connection of another one by naming its container. */
+  private takeContainer(open: Composite<'open'>): void {
+    const { client, owner } = this
+    const op = {
+      op: 'takeClientId',
+      connection: client.bus.slot,
+      name: clientIdOf(open.containerId),
+      ifFree: this.solePolicy === 'refuseConnection',
+      ifSameUser: true,
+    } as const
+    client.bus.request(registryShard, op, (reply) => {
+      if (!owner.wanted) return
+      if (reply.error !== undefined) owner.refuse(fromRefusal(reply.error))
+      else if (reply.taken) this.finish(open)
+      else owner.refuseContainer(containerInUse)
+    })
+  }
+
+  private finish(open: Composite<'open'>): void {
+    this.step = 'done'
+    this.owner.setFrames(FrameType.amqp, this.client.settings.frameMax)
+    this.sendOpen()
+    this.owner.onOpened(open)
   }
 
   /**
    * Sends our open. It also goes before the close that refuses a client; `refusal` then says the
    * reason.
    */
-  sendOpen(refusal?: string): void {
+  sendOpen(refusal?: string, further: AmqpMap = []): void {
     const { settings } = this.client
+    const isSole = this.solePolicy !== undefined
     this.client.send(0, 'open', {
       containerId: settings.clusterName,
       maxFrameSize: settings.frameMax,
       channelMax: this.channelMax,
       idleTimeOut: settings.heartbeatSeconds === 0 ? undefined : settings.heartbeatSeconds * 500,
-      offeredCapabilities: CAPABILITIES,
-      properties: serverProperties(settings, refusal),
+      offeredCapabilities: isSole ? [soleCapability, ...CAPABILITIES] : CAPABILITIES,
+      properties: [
+        ...serverProperties(settings, refusal),
+        ...(isSole ? soleProperties : []),
+        ...further,
+      ],
     })
   }
 }

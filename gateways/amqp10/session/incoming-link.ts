@@ -16,7 +16,7 @@ import { parseTarget } from '../mapping/address.ts'
 import type { AmqpError } from '../mapping/conditions.ts'
 import { amqpError, Condition } from '../mapping/conditions.ts'
 import type { Amqp10Client } from './client.ts'
-import { incoming, publish } from './publishing.ts'
+import { convertStamped, incoming, publish } from './publishing.ts'
 import { advance, distance } from './serial-number.ts'
 import type { UnconfirmedQueue } from './unconfirmed.ts'
 
@@ -237,19 +237,22 @@ export class IncomingLink {
   // HOT: once per delivery
   private publish(
     decoder: FrameDecoder,
-    bytes: Uint8Array,
+    given: Uint8Array,
     at: number,
     end: number,
     deliveryId: number,
     settled: boolean,
   ): number | AmqpError {
+    const { owner } = this
+    const { host, settings } = owner.client
+    let bytes = given
     try {
-      incoming.convert(bytes, at, end)
+      if (settings.interceptor === undefined) incoming.convert(given, at, end)
+      else bytes = convertStamped(given.subarray(at, end), settings.interceptor, host.wall())
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
       return unreadable(error)
     }
-    const { owner } = this
     if (incoming.props.at + incoming.extra.at > owner.client.bus.port.arena.headBytesMax) {
       return amqpError(Condition.messageSizeExceeded, 'the properties of the message are too large')
     }

@@ -10,6 +10,7 @@ import type { Gradual } from '../../../shared/gradual.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import { lineBreak } from '../../../shared/topology/line-breaks.ts'
+import { replyPrefix } from '../mapping/address.ts'
 import type { AmqpError } from '../mapping/conditions.ts'
 import { fromRefusal } from '../mapping/conditions.ts'
 import type { BindingEnds } from '../mapping/management-fields.ts'
@@ -30,6 +31,7 @@ import type { ManagementRequest, ManagementResponse } from '../mapping/managemen
 import { encodeList, failure } from '../mapping/management-message.ts'
 import { nodeName } from '../mapping/server-properties.ts'
 import type { BusSession } from './client.ts'
+import { replyQueueCheck } from './queue-declare.ts'
 
 /** The session that a request came on. */
 export interface ManagedSession extends BusSession {
@@ -180,9 +182,16 @@ function describe(
 
 function getQueue(session: ManagedSession, request: ManagementRequest, done: Done): void {
   const queue = nameOf(request) ?? ''
-  describe(session, queue, 200, done, () =>
-    done(failure(404, `queue '${queue}' in vhost '${session.client.bus.vhost}' not found`)),
-  )
+  const { vhost } = session.client.bus
+  const missing = (): void => done(failure(404, `queue '${queue}' in vhost '${vhost}' not found`))
+  if (!queue.startsWith(replyPrefix)) return describe(session, queue, 200, done, missing)
+  // This is how a responder asks whether its requester is still there.
+  session.busChannel.request(registryShard, replyQueueCheck(session, queue), (reply) => {
+    if (reply.error !== undefined) return missing()
+    const flags = { durable: false, autoDelete: true, exclusive: false }
+    const found = { ...reply, ...flags, name: queue, type: 'classic', arguments: [] } as const
+    done({ status: 200, body: queueBody(found, vhost, nodeName()) })
+  })
 }
 
 function putQueue(session: ManagedSession, request: ManagementRequest, done: Done): void {

@@ -3,13 +3,12 @@
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import type { DeliveryEvents } from '../../../shared/bus/gateway-port.ts'
 import { LinkFlag } from '../../../shared/bus/wire.ts'
+import type { MessageFilter } from '../../../shared/filter/message-filter.ts'
 import type { BusChannel } from '../../bus/bus-channel.ts'
 import type { Unsent } from '../../bus/bus-connection.ts'
 import { MessageFields } from '../mapping/filter/message-fields.ts'
-import type { MessageFilter } from '../mapping/filter/message-filter.ts'
 import type { Amqp10Client } from './client.ts'
-import type { Backlog, FilterScheduler } from './filter-scheduler.ts'
-import { filterSchedulerOf } from './filter-scheduler.ts'
+import { FilterBacklog } from './filter-backlog.ts'
 import { FilteredCredit } from './filtered-credit.ts'
 import type { OutgoingTransfers, SendingLink } from './outgoing-transfers.ts'
 import { pinEntry, unpinEntry } from './pinned-entry.ts'
@@ -22,6 +21,8 @@ export interface OutgoingLinkOwner {
   readonly transfers: OutgoingTransfers
   /** The shard has ended the consumer. */
   onConsumerEnded(link: OutgoingLink): void
+  /** The queue has taken back these deliveries, which were not settled in time. */
+  onReleased(link: OutgoingLink, busIds: ReadonlySet<number>): void
   onTooLarge(link: OutgoingLink, size: number): void
   /** Settles a delivery that the client does not want. */
   complete(shard: number, busId: number): void
@@ -53,6 +54,8 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
   /** While its attach has no answer, a link cannot be detached. */
   isAttaching = false
   private isCancelled = false
+  /** The last notice of whether the link is served. A cluster's next leader repeats it. */
+  private isActive: boolean | undefined = undefined
   /** The number of deliveries so far, plus credit that was drained. */
   deliveryCount: number
   /** The `deliveryCount` at which the client's credit is used up. */
@@ -63,8 +66,7 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
   private filter: MessageFilter | undefined
   private filteredCredit: FilteredCredit | undefined
   /** Only a link with a filter has one. */
-  private scheduler: FilterScheduler | undefined
-  private readonly backlog: Backlog = []
+  private backlog: FilterBacklog | undefined
   // The last grant of credit, if it found the ring full.
   private unsentCount: number
   private unsentCredit: number
@@ -98,18 +100,18 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
   setFilter(filter: MessageFilter): void {
     this.filter = filter
     this.filteredCredit = new FilteredCredit()
-    this.scheduler = filterSchedulerOf(this.owner.client.bus.port)
+    this.backlog = new FilterBacklog(this.owner.client.host)
   }
 
   // HOT: once per delivery
   onDeliver(from: GatewayLink, at: number, busId: number, flags: number): void {
-    if (this.live && this.scheduler?.admits() === false) this.deliverLater(from, at, busId, flags)
+    if (this.live && this.backlog?.admits() === false) this.deliverLater(from, at, busId, flags)
     else this.deliver(from, from.words, at, busId, flags)
   }
 
   /** The link is no longer live. What has waited for its filter is treated like deliveries that come late. */
   dropBacklog(): void {
-    for (const work of this.backlog.splice(0)) work()
+    this.backlog?.finish()
   }
 
   private deliverLater(from: GatewayLink, at: number, busId: number, flags: number): void {
@@ -124,7 +126,7 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
   }
 
   private defer(work: () => void): void {
-    this.scheduler?.defer(this.backlog, () => this.owner.client.bus.guard(work))
+    this.backlog?.defer(() => this.owner.client.bus.guard(work))
   }
 
   private deliver(
@@ -152,6 +154,10 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
     if (this.live && !this.isAttaching) this.owner.onConsumerEnded(this)
   }
 
+  onReleased(busIds: readonly number[]): void {
+    if (this.live) this.owner.onReleased(this, new Set(busIds))
+  }
+
   onAttached(): void {
     this.isAttaching = false
     if (this.isCancelled) this.onCancelled()
@@ -159,7 +165,7 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
 
   onLinkState(deliveryCount: number, credit: number, available: number, flags: number): void {
     // The state counts the deliveries before it, so it must not overtake them.
-    if (this.backlog.length > 0)
+    if (this.backlog?.isEmpty === false)
       this.defer(() => this.sendState(deliveryCount, credit, available, flags))
     else this.sendState(deliveryCount, credit, available, flags)
   }
@@ -171,8 +177,15 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
       this.sendFilteredState(this.filteredCredit, deliveryCount, available, drain)
       return
     }
+    let isActive: boolean | undefined
+    if ((flags & (LinkFlag.active | LinkFlag.inactive)) !== 0) {
+      isActive = (flags & LinkFlag.active) !== 0
+      if (isActive === this.isActive) return
+      this.isActive = isActive
+    }
     this.deliveryCount = deliveryCount >>> 0
-    this.owner.transfers.flow(this, deliveryCount, credit + this.creditInReserve, available, drain)
+    const left = credit + this.creditInReserve
+    this.owner.transfers.flow(this, deliveryCount, left, available, drain, isActive)
   }
 
   /** The client grants credit. `deliveryCount` is its own count. */
@@ -232,7 +245,7 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
     // The clock of a session stands still during a turn, but that of its gateway does not.
     const start = host.gateway.now()
     const hasPassed = fields.passes(filter, host, bus.port.arena, words, at)
-    this.scheduler?.charge(host.gateway.now() - start)
+    this.backlog?.charge(host.gateway.now() - start)
     if (hasPassed) {
       credit.onPassed()
       return true

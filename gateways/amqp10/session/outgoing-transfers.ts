@@ -7,6 +7,7 @@
 
 import { EntryToSections } from '../../../shared/amqp10/entry-to-sections.ts'
 import { BodyLayout } from '../../../shared/amqp10/native-form.ts'
+import { bool, symbol } from '../../../shared/amqp10/value.ts'
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import { copyBytes } from '../../../shared/bytes/copy.ts'
 import {
@@ -14,6 +15,7 @@ import {
   encodeTransfer,
   FLOW_SIZE_MAX,
   TRANSFER_SIZE_MAX,
+  UINT_MAX,
 } from '../codec/frame-writer.ts'
 import type { Amqp10Client } from './client.ts'
 import type { IncomingWindow } from './incoming-window.ts'
@@ -43,6 +45,8 @@ interface PendingDelivery {
   readonly words: Int32Array
   readonly busId: number
   readonly flags: number
+  /** The time that the client is told, which has to be the same in all frames. */
+  sentAt: number | undefined
   /** -1 as long as nothing of it is sent. */
   deliveryId: number
   /** How many bytes of the message are sent. */
@@ -59,6 +63,8 @@ interface PendingFlow {
   credit: number
   available: number
   drain: boolean
+  /** Set if the flow tells whether the link is served by its queue. */
+  isActive: boolean | undefined
 }
 
 /** A message of the broker itself, which is sent settled. */
@@ -136,7 +142,7 @@ export class OutgoingTransfers {
     flags: number,
   ): void {
     if (this.pending.length === 0 && this.window > 0) {
-      out.convert(this.client.bus.port.arena, words, at, flags)
+      out.convert(this.client.bus.port.arena, words, at, flags, this.sentTime())
       const bodySize = words[at + 5] as number
       const size = out.head.at + bodySize + out.tailSize
       if (
@@ -158,6 +164,7 @@ export class OutgoingTransfers {
       words: pinEntry(from, words, at),
       busId,
       flags,
+      sentAt: undefined,
       deliveryId: -1,
       sent: 0,
       joined: undefined,
@@ -167,7 +174,8 @@ export class OutgoingTransfers {
 
   /**
    * Sends the state of a link, after the deliveries that wait. It replaces a waiting state that
-   * counts the same deliveries, since a client can ask for any number of them.
+   * counts the same deliveries, since a client can ask for any number of them. `isActive` makes it a
+   * notice, which neither takes the place of the answer to a drain nor is lost to one.
    */
   flow(
     link: SendingLink,
@@ -175,10 +183,19 @@ export class OutgoingTransfers {
     credit: number,
     available: number,
     drain: boolean,
+    isActive?: boolean,
   ): void {
-    const flow: PendingFlow = { kind: 'flow', link, deliveryCount, credit, available, drain }
     this.lastFlows ??= new Map()
     const last = this.lastFlows.get(link)
+    const flow: PendingFlow = {
+      kind: 'flow',
+      link,
+      deliveryCount,
+      credit,
+      available,
+      drain: drain || (isActive !== undefined && last?.drain === true),
+      isActive: isActive ?? last?.isActive,
+    }
     if (last === undefined) {
       this.pending.push(flow)
       this.lastFlows.set(link, flow)
@@ -280,6 +297,7 @@ export class OutgoingTransfers {
   private sendFlow(item: PendingFlow): void {
     if (this.lastFlows?.get(item.link) === item) this.lastFlows.delete(item.link)
     if (!item.link.live) return
+    if (item.isActive !== undefined) return this.sendNotice(item, item.isActive)
     const { out: outbox } = this.client
     outbox.reserve(FLOW_SIZE_MAX)
     outbox.at = encodeFlow(
@@ -298,6 +316,21 @@ export class OutgoingTransfers {
     this.client.out.touch()
   }
 
+  private sendNotice(item: PendingFlow, isActive: boolean): void {
+    this.client.send(this.channel, 'flow', {
+      nextIncomingId: this.incoming.nextIncomingId,
+      incomingWindow: this.incoming.size(),
+      nextOutgoingId: this.nextOutgoingId,
+      outgoingWindow: UINT_MAX,
+      handle: item.link.handle,
+      deliveryCount: item.deliveryCount >>> 0,
+      linkCredit: item.credit,
+      available: item.available,
+      drain: item.drain,
+      properties: [[symbol('rabbitmq:active'), bool(isActive)]],
+    })
+  }
+
   private sendMessage(item: PendingMessage): boolean {
     pieces.set(item.bytes)
     return !item.link.live || this.sendFrames(item, true)
@@ -308,7 +341,8 @@ export class OutgoingTransfers {
     const { link, from, words } = item
     if (this.window === 0) return false
     if (item.joined === undefined) {
-      out.convert(this.client.bus.port.arena, words, 0, item.flags)
+      item.sentAt ??= this.sentTime()
+      out.convert(this.client.bus.port.arena, words, 0, item.flags, item.sentAt)
       item.joined = pieces.setEntry(this.client.bus.port.arena, out, from, words)
     } else pieces.set(item.joined)
     if (pieces.size > link.messageSizeMax) {
@@ -355,6 +389,12 @@ export class OutgoingTransfers {
       outbox.touch()
     }
     return true
+  }
+
+  // HOT: once per delivery
+  private sentTime(): number | undefined {
+    const { host, settings } = this.client
+    return settings.tellsSentTime ? Math.floor(host.wall()) : undefined
   }
 
   private countFrame(): void {

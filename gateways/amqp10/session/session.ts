@@ -1,6 +1,7 @@
 // One session: its windows and links, what the shards tell it, and how it ends. How links begin is
 // in attach.ts. On the bus a session is one channel.
 
+import { decodeValue } from '../../../shared/amqp10/value-reader.ts'
 import type { ShardEvent } from '../../../shared/bus/control.ts'
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import { NodeWord } from '../../../shared/bus/link.ts'
@@ -16,9 +17,11 @@ import { ABSENT } from '../codec/frame.ts'
 import { encodeFlow, FLOW_SIZE_MAX } from '../codec/frame-writer.ts'
 import type { Composite } from '../codec/spec.ts'
 import { Descriptor } from '../codec/spec.ts'
+import { replyPrefix } from '../mapping/address.ts'
 import type { AmqpError } from '../mapping/conditions.ts'
 import { amqpError, Condition, fromRefusal, toComposite } from '../mapping/conditions.ts'
-import { overflowError } from '../mapping/outcome.ts'
+import { claimedTokens } from '../mapping/deferral.ts'
+import { rejectionBy, unnamedRejection } from '../mapping/outcome.ts'
 import type { Amqp10Client } from './client.ts'
 import { sendConfirms } from './confirms.ts'
 import { detachByClient, dropLink } from './detach.ts'
@@ -31,7 +34,7 @@ import type { OutgoingLink } from './outgoing-link.ts'
 import { OutgoingTransfers } from './outgoing-transfers.ts'
 import { describeSession } from './session-facts.ts'
 import type { Link, LinkToDetach, OpenLink, SessionState } from './session-state.ts'
-import { settleDeliveries } from './settling.ts'
+import { settleDeliveries, tellReleased } from './settling.ts'
 import { UnconfirmedQueue } from './unconfirmed.ts'
 import { UnsettledMap } from './unsettled-map.ts'
 
@@ -150,11 +153,22 @@ export class Amqp10Session implements ChannelEvents, SessionState, Describable {
     if (link === undefined) {
       this.fail(amqpError(Condition.unattachedHandle, `Unattached link handle: ${handle}`))
     } else if (link.kind === 'outgoing') {
+      // The claim goes first, so that the credit of the same flow is spent on it.
+      if (decoder.propertiesEnd > decoder.propertiesAt + 1 && !this.claim(link, decoder)) return
       const count = decoder.deliveryCount === ABSENT ? 0 : decoder.deliveryCount
       const credit = decoder.linkCredit === ABSENT ? 0 : decoder.linkCredit
       link.grant(count, credit, decoder.drain === 1, echo)
     } else if (link.kind === 'management') link.onFlow(decoder)
     else if (link.kind === 'incoming' && echo) this.sendCredit(link)
+  }
+
+  /** Passes on the deferral tokens of a flow. False if they are malformed, which ends the session. */
+  private claim(link: OutgoingLink, { bytes, propertiesAt, propertiesEnd }: FrameDecoder): boolean {
+    const tokens = claimedTokens(decodeValue(bytes, propertiesAt, propertiesEnd))
+    if (!Array.isArray(tokens)) this.fail(tokens)
+    else if (tokens.length > 0)
+      this.client.bus.notify(link.shard, { op: 'claimDeferred', consumer: link.slot, tokens })
+    return this.open
   }
 
   onDetach(detach: Composite<'detach'>): void {
@@ -205,23 +219,39 @@ export class Amqp10Session implements ChannelEvents, SessionState, Describable {
 
   // HOT: once per batch of confirms
   onConfirm(count: number, nack: boolean): void {
-    if (nack) {
-      for (let i = 0; i < count; i++) {
-        const link = this.links[this.unconfirmed.handleAt(i)]
-        const queue = link?.kind === 'incoming' ? link.destination?.queue : undefined
-        this.unconfirmed.setOutcome(
-          i,
-          Descriptor.rejected,
-          overflowError(queue, this.client.bus.vhost),
-        )
-      }
-    }
+    if (nack) for (let i = 0; i < count; i++) this.reject(i)
     sendConfirms(this, count)
+  }
+
+  /** The shard names no queue that is gone already. */
+  private reject(place: number): void {
+    const { unconfirmed } = this
+    const link = this.links[unconfirmed.handleAt(place)]
+    const queue = link?.kind === 'incoming' ? link.destination?.queue : undefined
+    const error =
+      unconfirmed.errorAt(place) ??
+      (queue === undefined ? unnamedRejection : rejectionBy(queue, false))
+    unconfirmed.setOutcome(place, Descriptor.rejected, error)
+  }
+
+  onQueueRefused({
+    sequence,
+    queue,
+    isFull,
+  }: Extract<ShardEvent, { event: 'queueRefused' }>): void {
+    const place = this.unconfirmed.placeOf(sequence)
+    if (place >= 0) this.unconfirmed.explain(place, rejectionBy(queue, isFull))
   }
 
   onReturn(_link: GatewayLink, _at: number, _code: number, sequence: number): void {
     const place = this.unconfirmed.placeOf(sequence)
-    if (place >= 0) this.unconfirmed.setOutcome(place, Descriptor.released, undefined)
+    if (place < 0) return
+    const link = this.links[this.unconfirmed.handleAt(place)]
+    const queue = link?.kind === 'incoming' ? link.destination?.queue : undefined
+    // A requester that has gone is no reason to end the link of its responder.
+    if (link?.kind === 'incoming' && queue !== undefined && !queue.startsWith(replyPrefix))
+      this.detach(link, this.queueDeleted(queue))
+    else this.unconfirmed.setOutcome(place, Descriptor.released, undefined)
   }
 
   onRefused(event: Extract<ShardEvent, { event: 'publishRefused' }>): void {
@@ -254,7 +284,7 @@ export class Amqp10Session implements ChannelEvents, SessionState, Describable {
   }
 
   /**
-   * The client has kept a delivery for too long. The session ends, and its deliveries go back to
+   * The client has kept a delivery of a classic queue or stream for too long. The session ends, and its deliveries go back to
    * their queues.
    */
   onTimeout(timeoutMs: number): void {
@@ -263,11 +293,14 @@ export class Amqp10Session implements ChannelEvents, SessionState, Describable {
 
   /** For OutgoingLinkOwner. */
   onConsumerEnded(link: OutgoingLink): void {
-    const queue = `queue '${link.queue}' in vhost '${this.client.bus.vhost}'`
-    const error = amqpError(Condition.resourceDeleted, `${queue} was deleted`)
-    this.tellDetached(link.handle, error)
+    this.tellDetached(link.handle, this.queueDeleted(link.queue))
     dropLink(this, link)
     link.free()
+  }
+
+  /** For OutgoingLinkOwner. */
+  onReleased(link: OutgoingLink, busIds: ReadonlySet<number>): void {
+    tellReleased(this, link.handle, busIds)
   }
 
   /** For OutgoingLinkOwner. */
@@ -367,6 +400,11 @@ export class Amqp10Session implements ChannelEvents, SessionState, Describable {
   /** For Describable. */
   describe(filter: ClientFilter): SessionFacts | undefined {
     return describeSession(this, filter)
+  }
+
+  private queueDeleted(queue: string): AmqpError {
+    const text = `queue '${queue}' in vhost '${this.client.bus.vhost}' was deleted`
+    return amqpError(Condition.resourceDeleted, text)
   }
 
   private tellDetached(handle: number, error: AmqpError): void {

@@ -1,7 +1,7 @@
 // Turns the dispositions of a client into settlements on the bus.
 
 import type { Described } from '../../../shared/amqp10/value.ts'
-import { NULL } from '../../../shared/amqp10/value.ts'
+import { list, NULL, ulong } from '../../../shared/amqp10/value.ts'
 import { decodeValue } from '../../../shared/amqp10/value-reader.ts'
 import { Outcome } from '../../../shared/bus/wire.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
@@ -17,6 +17,11 @@ import type { SessionState } from './session-state.ts'
 /** Each delivery gets its own copy of the annotations. Unless they are small, those copies have a limit. */
 const smallStateBytes = 256
 const repeatedBytesMax = 1024 * 1024
+const released: Described = {
+  type: 'described',
+  descriptor: ulong(Descriptor.released),
+  value: list([]),
+}
 
 // HOT: once per disposition
 /** Settles the deliveries that a disposition names. */
@@ -41,6 +46,23 @@ export function settleDeliveries(session: SessionState, decoder: FrameDecoder): 
     settled: true,
     state: value.type === 'described' ? (value as Described) : undefined,
   })
+}
+
+/**
+ * Tells the client that these deliveries of a link are back in their queue. They stay unsettled until it answers
+ * (2.6.12), and only then does the link get more.
+ */
+export function tellReleased(
+  { channel, client, unsettled }: SessionState,
+  handle: number,
+  busIds: ReadonlySet<number>,
+): void {
+  let place = unsettled.firstPlace(unsettled.oldest())
+  for (; place >= 0; place = unsettled.nextPlace(place)) {
+    if (unsettled.handleAt(place) !== handle || !busIds.has(unsettled.busIdAt(place))) continue
+    const first = unsettled.idAt(place)
+    client.send(channel, 'disposition', { role: false, first, settled: false, state: released })
+  }
 }
 
 // The outcome for a delivery state. -1 if the state is unknown, which ends the session.

@@ -77,6 +77,11 @@ export class UnconfirmedQueue {
     if (error !== undefined) this.errors.set((this.sequence + place) | 0, error)
   }
 
+  /** Keeps the reason of a nack that is still to come. */
+  explain(place: number, error: AmqpError): void {
+    this.errors.set((this.sequence + place) | 0, error)
+  }
+
   /** A link is detached, so the client gets no outcome of its publishes any more. */
   forgetLink(handle: number): void {
     for (let i = 0; i < this.size; i++) {

@@ -6,39 +6,43 @@ import type { IncomingHttpHeaders, RequestListener } from 'node:http'
 import { Server as HttpServer } from 'node:http'
 import { createServer as createHttpsServer } from 'node:https'
 import type { AddressInfo, ListenOptions, Server, Socket } from 'node:net'
-import { createServer, isIP } from 'node:net'
+import { BoundSocket, createServer, isIP } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { createServer as createTlsServer } from 'node:tls'
-import { AddressLimit } from '../../shared/address-limit.ts'
-import { plainAddress, remoteAddressOf } from '../../shared/addresses.ts'
-import type { Audit, AuditEntry } from '../../shared/audit.ts'
-import type { ForwardTarget } from '../../shared/cluster.ts'
-import type { Log } from '../../shared/log.ts'
+import { AddressLimit } from '../../../shared/address-limit.ts'
+import { plainAddress, remoteAddressOf } from '../../../shared/addresses.ts'
+import type { Audit, AuditEntry } from '../../../shared/audit.ts'
+import type { ForwardTarget } from '../../../shared/cluster.ts'
+import { socketPathOf } from '../../../shared/listening-address.ts'
+import type { Log } from '../../../shared/log.ts'
+import { limitSockets } from '../../../shared/socket-limit.ts'
+import { socketBelow } from '../../../shared/system/node-internals.ts'
+import { forwardingServer, inheritOrigin, setOrigin } from '../http/forwarded-listener.ts'
+import { addForwardedStranger } from '../http/forwarded-strangers.ts'
+import type { CertifiedSocket } from '../http/http-app.ts'
+import { oneByOne } from '../http/http-pipelining.ts'
+import { isTrustedProxy, sourceOfRequest } from '../http/request-source.ts'
+import { closeIfUnread } from '../http/unread-answers.ts'
+import { serveWebSockets } from '../http/websocket-server.ts'
+import type { ListenerPlan, TlsPlan, WebPlan } from '../listener-plan.ts'
+import { endpoint } from '../peer-address.ts'
+import type { Peer, WebFacts } from '../protocol.ts'
+import { alternativeName, certificateUser, distinguishedName } from '../tls/certificate.ts'
+import { awaitClientHello } from '../tls/client-hello.ts'
+import { meterClient } from '../tls/metered-handshake.ts'
+import type { RefusedClient } from '../tls/tls-server.ts'
+import { ListenerTls } from '../tls/tls-server.ts'
+import { closeOnTrustChange } from '../tls/trust-changes.ts'
+import type { Transport } from '../transport.ts'
+import { SocketTransport } from '../transport.ts'
 import type { Pace } from './admission.ts'
 import { atOnce, guardAccepts } from './admission.ts'
-import { alternativeName, certificateUser, distinguishedName } from './certificate.ts'
-import { awaitClientHello } from './client-hello.ts'
-import { forwardingServer, inheritOrigin } from './forwarded-listener.ts'
-import { addForwardedStranger } from './forwarded-strangers.ts'
-import type { CertifiedSocket } from './http-app.ts'
-import { oneByOne } from './http-pipelining.ts'
-import type { ListenerPlan, TlsPlan, WebPlan } from './listener-plan.ts'
-import { meterClient } from './metered-handshake.ts'
-import { endpoint } from './peer-address.ts'
-import type { Peer, WebFacts } from './protocol.ts'
 import type { ProxyFacts } from './proxy-header.ts'
 import { readProxyHeader } from './proxy-header.ts'
-import { isTrustedProxy, sourceOfRequest } from './request-source.ts'
 import { countIfScarce } from './scarce-descriptors.ts'
 import { SocketHolds } from './socket-holds.ts'
-import { Strangers, socketBelow } from './strangers.ts'
-import type { RefusedClient } from './tls-server.ts'
-import { ListenerTls } from './tls-server.ts'
-import type { Transport } from './transport.ts'
-import { SocketTransport } from './transport.ts'
-import { closeOnTrustChange } from './trust-changes.ts'
-import { closeIfUnread } from './unread-answers.ts'
-import { serveWebSockets } from './websocket-server.ts'
+import { Strangers } from './strangers.ts'
+import { localOrigins, removeStaleSocket } from './unix-socket.ts'
 
 /** A listening socket. */
 export interface Listener {
@@ -53,6 +57,8 @@ export interface Listener {
   closeHttpConnections(): void
   /** Reads the certificate files again, if it has any. */
   reloadTls(): void
+  /** If it has TLS and shares its port: see `ListenerTls.shareTickets`. */
+  shareTickets?(secret: Uint8Array): void
 }
 
 /**
@@ -135,6 +141,7 @@ async function openServers(
       const tls = plan.tls && new ListenerTls(plan.tls, log, holds, plan.keptTlsFiles)
       if (tls !== undefined) tls.onRefused = (client) => audit?.(refusedLogin(plan, client))
       const server = await createPlanned(plan, tls, log, pace, create)
+      if (plan.socketsMax !== undefined) limitSockets(server, plan.socketsMax, log)
       const strangers = isHttp ? undefined : new Strangers(holds, log)
       server.prependListener('connection', (socket) =>
         strangers === undefined ? countIfScarce(socket, log) : strangers.watch(socket),
@@ -142,8 +149,14 @@ async function openServers(
       const listener = await (plan.forwarded
         ? listenForwarded(server, plan, host, log)
         : listen(server, plan, host))
-      guardAccepts(server, pace, log, isHttp)
-      opened.push({ ...listener, reloadTls: () => tls?.reload() })
+      const shareTickets = (secret: Uint8Array): void =>
+        tls?.shareTickets(secret, `${plan.protocol} ${host} ${plan.port}`)
+      opened.push({
+        ...listener,
+        reloadTls: () => tls?.reload(),
+        ...(plan.shared && { shareTickets }),
+      })
+      if (!plan.forwarded) guardAccepts(server, pace, log, isHttp)
     }
   } catch (error) {
     for (const listener of opened) listener.close()
@@ -166,7 +179,7 @@ function refusedLogin({ protocol }: ListenerPlan, client: RefusedClient): AuditE
 }
 
 async function resolve(host: string): Promise<readonly string[]> {
-  if (host === '' || isIP(host) !== 0) return [host]
+  if (host === '' || isIP(host) !== 0 || socketPathOf(host) !== undefined) return [host]
   const found = await lookup(host, { all: true })
   return [...new Set(found.map((item) => item.address))]
 }
@@ -185,6 +198,10 @@ async function createPlanned(
   const { proxyMs, socketsPerAddress, trustedProxies = [] } = plan
   const server = await create(tls)
   if (plan.forwarded) server.prependListener('secureConnection', inheritOrigin)
+  else if (socketPathOf(plan.host) !== undefined)
+    server.prependListener('secureConnection', (socket) =>
+      setOrigin(socket, socketBelow(socket) ?? {}),
+    )
   const plain = plan.tls?.allowsPlain ? await create(undefined) : undefined
   const limit = socketsPerAddress === undefined ? undefined : new AddressLimit(socketsPerAddress)
   if (proxyMs === undefined && tls === undefined && limit === undefined) return server
@@ -389,25 +406,33 @@ function namesOf(socket: TLSSocket, tls: TlsPlan | undefined): Pick<Peer, 'certi
   }
 }
 
-function listen(
+async function listen(
   server: Server,
   plan: ListenerPlan,
   host: string,
 ): Promise<Omit<Listener, 'reloadTls'>> {
+  const path = socketPathOf(host)
+  if (path !== undefined) {
+    await removeStaleSocket(path)
+    server.prependListener('connection', localOrigins(host))
+  }
   const options: ListenOptions & { reusePort?: boolean } = {
-    port: plan.port,
+    ...(path === undefined ? { port: plan.port, ...(host !== '' && { host }) } : { path }),
     backlog: plan.backlog,
-    ...(host === '' ? {} : { host }),
     ...(plan.shared ? { reusePort: true } : {}),
   }
   return new Promise((done, failed) => {
+    // The system would also share the port with another broker of this user, and give that half of the clients.
+    if (plan.shared && !plan.joinsPorts)
+      new BoundSocket({ host: host || '0.0.0.0', port: plan.port }).close()
     server.once('error', failed)
     server.listen(options, () => {
       server.removeListener('error', failed)
       // After the start, only accept() can fail, if there are no more file descriptors. The
       // listener itself goes on.
       server.on('error', () => {})
-      const { address, port } = server.address() as AddressInfo
+      const { address, port } =
+        path === undefined ? (server.address() as AddressInfo) : { address: host, port: 0 }
       const closeHttpConnections = (): void =>
         (server as Partial<HttpServer>).closeAllConnections?.()
       done({ plan, address, port, close: () => server.close(), closeHttpConnections })

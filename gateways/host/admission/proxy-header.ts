@@ -3,8 +3,8 @@
 
 import type { Socket } from 'node:net'
 import { isIP } from 'node:net'
-import { addressBytes, ipv4Prefix, remoteAddressOf } from '../../shared/addresses.ts'
-import { isLoopback } from './peer-address.ts'
+import { addressBytes, ipv4Prefix, remoteAddressOf } from '../../../shared/addresses.ts'
+import { isLoopback } from '../peer-address.ts'
 
 /**
  * Both ends of the client's connection to the proxy. They are undefined if the proxy connects for

@@ -1,20 +1,11 @@
 // Stops reading groups of sockets, and lets a few of each group go on in each round of the event loop.
-//
-// This uses `reading`, `readStop` and `readStart` of a socket's handle. They are not documented, but the same in
-// Node.js 20 to 26.
 
 import type { Socket } from 'node:net'
+import { resumeReading, stopReading } from '../../../shared/system/node-internals.ts'
 import type { Pace } from './admission.ts'
 
 /** At most so many sockets of a group go on in one round. */
 const releasesMax = 64
-
-export interface Handle {
-  readonly fd: number
-  readonly reading?: boolean
-  readStart(): void
-  readStop(): void
-}
 
 /** The sockets of one user, or those of all strangers. */
 export class Group {
@@ -87,7 +78,7 @@ export class SocketHolds {
   }
 
   private stop(socket: Socket, group: Group, list: Set<Socket>): void {
-    handleOf(socket)?.readStop()
+    stopReading(socket)
     if (!group.reading.delete(socket)) return
     list.add(socket)
     if (!group.isReleasing) this.planReleases(group)
@@ -111,7 +102,7 @@ export class SocketHolds {
       if (left-- === 0) break
       waiting.delete(socket)
       group.reading.add(socket)
-      resume(socket)
+      resumeReading(socket)
     }
     group.releases = Math.min(2 * group.releases, releasesMax)
     group.isReleasing = false
@@ -128,19 +119,9 @@ export class SocketHolds {
     const group = this.groupOf(socket)
     if (group === undefined) return
     this.groups.delete(socket)
-    if (!group.reading.delete(socket)) resume(socket)
+    if (!group.reading.delete(socket)) resumeReading(socket)
     // A closed socket must not stay in line, since it keeps alive all that it has sent.
     for (const list of [group.passedOver, group.served, group.waiting]) list.delete(socket)
     if (--group.size === 0 && group.user !== undefined) this.users.delete(group.user)
   }
-}
-
-function resume(socket: Socket): void {
-  // The socket may have stopped reading by itself, because it is paused or its buffer is full.
-  const handle = handleOf(socket)
-  if (!socket.destroyed && handle?.reading === true) handle.readStart()
-}
-
-export function handleOf(socket: Socket): Handle | null | undefined {
-  return (socket as { _handle?: Handle | null })._handle
 }

@@ -3,8 +3,10 @@
 // loop, which takes seconds, and all that they have sent would be in memory at once.
 
 import { Socket } from 'node:net'
-import { remoteAddressOf } from '../../shared/addresses.ts'
-import type { Log } from '../../shared/log.ts'
+import { remoteAddressOf } from '../../../shared/addresses.ts'
+import type { Log } from '../../../shared/log.ts'
+import { socketBelow } from '../../../shared/system/node-internals.ts'
+import { threadShare } from '../thread-share.ts'
 import { countIfScarce, scarceStrangers } from './scarce-descriptors.ts'
 import type { SocketHolds } from './socket-holds.ts'
 
@@ -78,11 +80,11 @@ export class Strangers {
   private weigh(socket: Socket): void {
     if (socket.destroyed || socket.bytesRead <= lightBytes) return
     const [oldest] = heavy.add(socket)
-    if (heavy.size <= heavyStrangersMax || oldest === undefined) return
+    if (heavy.size <= threadShare(heavyStrangersMax) || oldest === undefined) return
     heavy.delete(oldest)
     this.log.warn('closing connection', {
       peer: remoteAddressOf(oldest),
-      reason: `more than ${heavyStrangersMax} clients have sent over ${lightBytes / 1024} KiB without logging in`,
+      reason: `more than ${threadShare(heavyStrangersMax)} clients have sent over ${lightBytes / 1024} KiB without logging in`,
     })
     oldest.destroy()
   }
@@ -102,11 +104,6 @@ export function strangersOf(socket: Socket): Strangers | undefined {
 export function onLoggedIn(socket: Socket, user: string): void {
   const below = socketBelow(socket)
   strangersOf(below ?? socket)?.onLoggedIn(below ?? socket, user, below !== undefined)
-}
-
-/** The TCP socket below one of TLS. `_parent` is not documented, but the same in Node.js 20 to 26. */
-export function socketBelow(socket: Socket): Socket | undefined {
-  return (socket as { _parent?: Socket | null })._parent ?? undefined
 }
 
 function forget(socket: Socket): void {

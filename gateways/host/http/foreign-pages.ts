@@ -4,7 +4,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { isIP } from 'node:net'
 import { hostname } from 'node:os'
-import { isLoopback } from './peer-address.ts'
+import { isLoopback } from '../peer-address.ts'
 
 const ownName = hostname().toLowerCase()
 const [shortName] = ownName.split('.')

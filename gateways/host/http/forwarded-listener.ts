@@ -4,8 +4,9 @@
 import { timingSafeEqual } from 'node:crypto'
 import type { Server, Socket } from 'node:net'
 import { createServer } from 'node:net'
-import type { ClientOrigin } from '../../shared/cluster.ts'
-import { loopbackKeyMs, originBytes, originReceipt } from '../../shared/cluster.ts'
+import type { ClientOrigin } from '../../../shared/cluster.ts'
+import { loopbackKeyMs, originBytes, originReceipt } from '../../../shared/cluster.ts'
+import { socketBelow } from '../../../shared/system/node-internals.ts'
 
 /**
  * `onSocket` gets each connection paused, with the bytes of the client still to be read. A connection has to
@@ -37,12 +38,15 @@ export function forwardingServer(key: string, onSocket: (socket: Socket) => void
 
 /** A TLS socket takes its addresses from the system, so it has to be told those of the socket that it wraps. */
 export function inheritOrigin(socket: Socket): void {
-  const { _parent: wrapped } = socket as Socket & { _parent?: Partial<ClientOrigin> }
+  const wrapped = socketBelow(socket) as Partial<ClientOrigin> | undefined
   if (wrapped?.clusterNode === undefined) socket.destroy()
   else setOrigin(socket, wrapped)
 }
 
-function setOrigin(socket: Socket, origin: Partial<ClientOrigin>): void {
+export function setOrigin(
+  socket: Socket,
+  origin: Partial<Record<keyof ClientOrigin, unknown>>,
+): void {
   for (const field of fields) Object.defineProperty(socket, field, { value: origin[field] })
 }
 

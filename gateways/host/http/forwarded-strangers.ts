@@ -3,12 +3,12 @@
 
 import { readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
-import { remoteAddressOf } from '../../shared/addresses.ts'
-import { Crowd } from '../../shared/crowd.ts'
-import { descriptorBudget } from '../../shared/descriptor-budget.ts'
-import type { Log } from '../../shared/log.ts'
-import { scarceStrangers } from './scarce-descriptors.ts'
-import { socketBelow } from './strangers.ts'
+import { remoteAddressOf } from '../../../shared/addresses.ts'
+import { Crowd } from '../../../shared/crowd.ts'
+import type { Log } from '../../../shared/log.ts'
+import { descriptorBudget } from '../../../shared/system/descriptor-budget.ts'
+import { socketBelow } from '../../../shared/system/node-internals.ts'
+import { scarceStrangers } from '../admission/scarce-descriptors.ts'
 
 /** Those of all listeners. */
 const strangers = new Crowd<Socket>()

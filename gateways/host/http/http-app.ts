@@ -2,11 +2,12 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Audit } from '../../shared/audit.ts'
-import type { NodeFacts, ShardCounters } from '../../shared/bus/mail.ts'
-import type { ClusterMember, NodeAction } from '../../shared/cluster.ts'
-import type { ListeningAddress } from '../../shared/listening-address.ts'
-import type { GatewayHost } from './protocol.ts'
+import type { Audit } from '../../../shared/audit.ts'
+import type { NodeFacts, ShardCounters } from '../../../shared/bus/mail.ts'
+import type { ClusterMember, NodeAction } from '../../../shared/cluster.ts'
+import type { ListeningAddress } from '../../../shared/listening-address.ts'
+import type { AskNode } from '../../../shared/node-control.ts'
+import type { GatewayHost } from '../protocol.ts'
 
 /** What such a service is given. */
 export interface HttpHost extends GatewayHost {
@@ -19,6 +20,7 @@ export interface HttpHost extends GatewayHost {
   readonly members: readonly ClusterMember[]
   /** Begins an action of a node of the cluster. `members` shows when it is done. */
   act(action: NodeAction, node: string): void
+  readonly askNode: AskNode
   /** Handles what has come from the shards until now. */
   catchUp(): void
   /** Makes all listeners of the node read their certificate files again. Throws if those are unusable. */

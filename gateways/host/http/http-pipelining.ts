@@ -3,6 +3,7 @@
 
 import type { RequestListener } from 'node:http'
 import type { Socket } from 'node:net'
+import { stopAfterNextHead } from '../../../shared/system/node-internals.ts'
 
 /** A connection is closed when more of its requests than this wait behind an unanswered one. */
 export const pipelinedRequestsMax = 100
@@ -49,21 +50,4 @@ export function oneByOne(listener: RequestListener): RequestListener {
 function cutOff(socket: Socket): void {
   stopAfterNextHead(socket)
   socket.destroy()
-}
-
-/** What `onIncoming` returns for a request behind whose head the connection no longer speaks HTTP. */
-const upgraded = 2
-
-/**
- * Makes the parser of HTTP skip the rest of a read when it has had the head of a request. `parser.onIncoming`
- * is not documented, but the same in Node.js 20 to 26.
- */
-export function stopAfterNextHead(socket: Socket): void {
-  const { parser } = socket as { parser?: { onIncoming(...request: unknown[]): number } | null }
-  if (!parser) return
-  const { onIncoming } = parser
-  parser.onIncoming = (...request) => {
-    if (!socket.destroyed) onIncoming(...request)
-    return upgraded
-  }
 }

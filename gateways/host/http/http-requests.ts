@@ -1,33 +1,34 @@
-// The HTTP requests of a gateway. What answers them is loaded when the node has started, since it would slow
-// the start down, or with the first request if that comes earlier.
+// The HTTP requests of a gateway. What answers them takes much memory, and many nodes never get one. So it is loaded
+// with the first request, unless `prepare` is called before.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { assert } from '../../shared/assert.ts'
-import type { GatewayStart, ThreadReport } from '../../shared/bus/mail.ts'
-import type { ClusterMember } from '../../shared/cluster.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import type { ListeningAddress } from '../../shared/listening-address.ts'
-import type { Log } from '../../shared/log.ts'
-import { nodeUser } from '../../shared/topology/permissions.ts'
-import { BusWaits } from './bus-waits.ts'
+import { assert } from '../../../shared/assert.ts'
+import type { GatewayStart, ThreadReport } from '../../../shared/bus/mail.ts'
+import type { ClusterMember } from '../../../shared/cluster.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import type { ListeningAddress } from '../../../shared/listening-address.ts'
+import type { LiveSettings, NodeAnswer } from '../../../shared/node-control.ts'
+import { nodeUser } from '../../../shared/topology/permissions.ts'
+import { BusWaits } from '../bus-waits.ts'
+import type { ListenerPlan } from '../listener-plan.ts'
+import type { GatewayHost } from '../protocol.ts'
+import { checkTlsFiles } from '../tls/tls-files.ts'
+import type { TurnLoop } from '../turn-loop.ts'
 import { onRequestAuthenticated } from './forwarded-strangers.ts'
 import type { HttpApp, HttpHost } from './http-app.ts'
-import type { ListenerPlan } from './listener-plan.ts'
-import type { GatewayHost } from './protocol.ts'
-import { checkTlsFiles } from './tls-files.ts'
-import type { TurnLoop } from './turn-loop.ts'
 
 /** What answers HTTP requests, and its listeners. */
 export interface HttpService {
   readonly listeners: readonly ListenerPlan[]
-  /** Starts it. This is called once. */
-  start(host: HttpHost): Promise<HttpApp>
+  /** Begins to keep statistics, since the first request may ask for their history. Each gateway calls this once. */
+  start(host: HttpHost): LoadApp
 }
+
+type LoadApp = () => Promise<HttpApp>
 
 /** The gateway that the requests come to. */
 interface Owner {
   readonly loop: TurnLoop
-  readonly log: Log
   report(report: ThreadReport): void
   readonly host: GatewayHost
 }
@@ -41,9 +42,12 @@ export class HttpRequests {
   private readonly start: GatewayStart
   private readonly listening: ListeningAddress[]
   private readonly members: ClusterMember[] = []
+  private loadApp: LoadApp | undefined
   private app: Promise<HttpApp> | undefined
   private readonly waits: BusWaits
   private keepsAlive = true
+  private readonly nodeAnswers: Map<number, (answer: NodeAnswer) => void> = new Map()
+  private lastNodeRequest = 0
 
   constructor(service: HttpService, owner: Owner, start: GatewayStart) {
     this.listeners = service.listeners
@@ -65,9 +69,25 @@ export class HttpRequests {
     this.owner.loop.retryWaiting()
   }
 
+  /** The API reads both objects for each request. */
+  onLive({ values, ...facts }: LiveSettings): void {
+    Object.assign(this.owner.host.settings, values)
+    Object.assign(this.start.node ?? {}, facts)
+  }
+
+  onNodeAnswer(id: number, answer: NodeAnswer): void {
+    this.nodeAnswers.get(id)?.(answer)
+    this.nodeAnswers.delete(id)
+  }
+
   /** Busy clients are to come back on new connections, so that the end of this gateway cuts off no request. */
   endKeepAlive(): void {
     this.keepsAlive = false
+  }
+
+  startService(): LoadApp {
+    this.loadApp ??= this.service.start(this.createHost())
+    return this.loadApp
   }
 
   /** Loads what answers requests, so that the first one need not wait for it. */
@@ -83,7 +103,7 @@ export class HttpRequests {
     this.load().then(
       (app) => app.handle(protocol, request, response),
       (error: unknown) => {
-        this.owner.log.error('the HTTP API cannot start', {
+        this.owner.host.log.error('the HTTP API cannot start', {
           code: 'internal_error',
           reason: String(error),
         })
@@ -98,7 +118,8 @@ export class HttpRequests {
   }
 
   private load(): Promise<HttpApp> {
-    this.app ??= this.service.start(this.createHost())
+    const loadApp = this.startService()
+    this.app ??= loadApp()
     return this.app
   }
 
@@ -114,6 +135,12 @@ export class HttpRequests {
       members: this.members,
       act: (action, name) =>
         this.owner.report({ report: 'cluster', about: 'action', action, node: name }),
+      askNode: (name, request) =>
+        new Promise((resolve) => {
+          const id = ++this.lastNodeRequest
+          this.nodeAnswers.set(id, resolve)
+          this.owner.report({ report: 'askNode', id, node: name, request })
+        }),
       catchUp: () => {
         loop.begin()
         loop.end()

@@ -1,12 +1,12 @@
 // Finds out where an HTTP request or a WebSocket comes from, which may not be the other end of its socket.
 
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
-import { isInRanges, parseRanges, remoteAddressOf } from '../../shared/addresses.ts'
-import type { Config } from '../../shared/config/schema.ts'
+import { isInRanges, parseRanges, remoteAddressOf } from '../../../shared/addresses.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { usualSpelling } from '../admission/proxy-header.ts'
+import { isLoopback } from '../peer-address.ts'
+import type { Peer } from '../protocol.ts'
 import { foreignOriginOf } from './foreign-pages.ts'
-import { isLoopback } from './peer-address.ts'
-import type { Peer } from './protocol.ts'
-import { usualSpelling } from './proxy-header.ts'
 
 /** A header can have thousands of entries, and each takes time to check. */
 const proxiesMax = 16

@@ -5,7 +5,7 @@
 // when it is whole, so its own limits would come too late.
 
 import type { Socket } from 'node:net'
-import type { Pace } from './admission.ts'
+import type { Pace } from '../admission/admission.ts'
 
 /** Until the login, a step has so many bytes. These are 170 frames at most. */
 export const strangerStepBytes = 1024

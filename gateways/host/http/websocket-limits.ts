@@ -7,7 +7,7 @@ const strangerPartsMax = 1024
 /** So many bytes of frame headers, pings and pongs may come between two messages. */
 const overheadBytesMax = 8 * 1024 * 1024
 
-/** `ws` has these as options, which cannot be changed later. */
+/** `ws` has these as options, but cannot change them at the login. websocket-limits.test.ts fails if they move. */
 interface PartLimits {
   _maxFragments: number
   _maxBufferedChunks: number

@@ -4,10 +4,10 @@
 import type { IncomingHttpHeaders, IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
-import type { Pace } from './admission.ts'
-import { stopAfterNextHead } from './http-pipelining.ts'
-import type { WebPlan } from './listener-plan.ts'
-import type { WebFacts } from './protocol.ts'
+import { stopAfterNextHead } from '../../../shared/system/node-internals.ts'
+import type { Pace } from '../admission/admission.ts'
+import type { WebPlan } from '../listener-plan.ts'
+import type { WebFacts } from '../protocol.ts'
 import type { MessageKind } from './websocket.ts'
 import { WebSocketTransport } from './websocket.ts'
 
@@ -38,17 +38,21 @@ export async function serveWebSockets(
     skipUTF8Validation: true,
     handleProtocols: (offered) => chooseSubprotocol(offered, plan.subprotocols),
   })
+  const hsts = plan.hsts ? [`Strict-Transport-Security: ${plan.hsts}`] : []
+  sockets.on('headers', (headers) => headers.push(...hsts))
   server.on(server instanceof TlsServer ? 'secureConnection' : 'connection', limitParser)
   server.on('request', (request: IncomingMessage, response: ServerResponse) => {
     const known = isPath(request, plan)
     response.setHeader('connection', 'close')
+    if (plan.hsts) response.setHeader('strict-transport-security', plan.hsts)
     response.writeHead(known ? 426 : 404, known ? { upgrade: 'websocket' } : {})
     response.end(known ? 'This is a WebSocket endpoint.\n' : 'Not found.\n')
   })
   const upgrade = (request: IncomingMessage, socket: Socket, head: Buffer): void => {
     const refusal = refuse(request, plan)
     if (refusal !== undefined) {
-      socket.end(`HTTP/1.1 ${refusal}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`)
+      const head = [`HTTP/1.1 ${refusal}`, 'Connection: close', 'Content-Length: 0', ...hsts]
+      socket.end(`${head.join('\r\n')}\r\n\r\n`)
       // No timeout watches this socket any more, and the client may never close its side.
       socket.destroySoon()
       return
@@ -103,12 +107,23 @@ export function basicLogin(header: string | undefined): WebFacts['login'] {
 // The status line for a request that is refused, undefined if it is fine.
 function refuse(request: IncomingMessage, plan: WebPlan): string | undefined {
   if (!isPath(request, plan)) return '404 Not Found'
-  const { origin } = request.headers
-  const { origins } = plan
-  const open = origins.length === 0 || origins.includes('*')
-  // Only browsers send an origin.
-  if (!open && (origin === undefined || !origins.includes(origin))) return '403 Forbidden'
-  return undefined
+  return isOriginAllowed(request, plan) ? undefined : '403 Forbidden'
+}
+
+function isOriginAllowed(
+  { headers: { host, origin }, socket }: IncomingMessage,
+  { needsOrigin, origins }: WebPlan,
+): boolean {
+  if (origins.length === 0 || origins.includes('*')) return true
+  // Only browsers have to send an origin.
+  if (origin === undefined) return !needsOrigin
+  if (origin !== 'same_origin' && origins.includes(origin)) return true
+  // A listener without TLS may be behind a proxy that has it.
+  const schemes = 'encrypted' in socket ? ['https'] : ['http', 'https']
+  return (
+    origins.includes('same_origin') &&
+    schemes.some((scheme) => URL.parse(`${scheme}://${host}`)?.origin === origin)
+  )
 }
 
 // AMQP clients use various paths, such as `/ws/amqp`, so paths below the configured one are

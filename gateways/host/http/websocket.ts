@@ -4,12 +4,12 @@
 
 import type { Socket } from 'node:net'
 import type { WebSocket } from 'ws'
-import type { Pace } from './admission.ts'
+import type { Pace } from '../admission/admission.ts'
+import { onLoggedIn } from '../admission/strangers.ts'
+import { encryptInParts } from '../tls/tls-writes.ts'
+import type { Transport, TransportEvents, TransportFacts } from '../transport.ts'
+import { transportFactsOf } from '../transport.ts'
 import { StepwiseReads } from './stepwise-reads.ts'
-import { onLoggedIn } from './strangers.ts'
-import { encryptInParts } from './tls-writes.ts'
-import type { Transport, TransportEvents, TransportFacts } from './transport.ts'
-import { transportFactsOf } from './transport.ts'
 import { limitBytesPerMessage, limitPartsUntilLogin } from './websocket-limits.ts'
 
 /** The kind of messages that we send. 'as received' is the kind of the first one that comes. */

@@ -5,13 +5,13 @@
 // all reads are small and quickly follow a write to the same client. Idle, distant and bulk clients never
 // cause it, and it stops when clients are slow because processors are short.
 //
-// It also polls while bulk work is paused for a quick client (see SliceScheduler, and FanOutScheduler of a
-// shard on this thread), whatever the other reads were.
+// It also polls while a shard on this thread pauses bulk work for other clients (see its FanOutScheduler),
+// whatever the other reads were.
 //
 // After a read from a quick client it polls the bus in the same way, while nearly all answers come soon. They
 // do if the client waits for a fast disk.
 
-import type { TimeSource } from './time-source.ts'
+import type { TimeSource } from '../time-source.ts'
 
 /** A client that sends more at once is busy for longer than a wake takes. */
 const quickBytesMax = 4096

@@ -4,7 +4,7 @@
 // that thousands of messages take. So reads are shorter while consumers acknowledge. And they are handled
 // in steps while a client is interactive: it sends and gets a few messages at a time, and waits in between.
 
-import { readBytesMax, readBytesMin } from './read-buffer.ts'
+import { readBytesMax, readBytesMin } from '../read-buffer.ts'
 import { interactiveMemoryMs } from './slice-scheduler.ts'
 
 /** More would not stay in the processor's second-level cache while its messages are parsed. */
@@ -31,14 +31,16 @@ const exchangeBytesMax = 2048
 /** A client is interactive after so many small exchanges, each within so many milliseconds of the last. */
 const exchangesMin = 8
 const exchangeGapMs = 250
+/**
+ * A client that sends a batch of messages or acknowledgements does not wait for each answer, even if it writes them one
+ * by one and most of its reads are small. So it does not count as interactive for so many milliseconds after a batch.
+ */
+export const batchMemoryMs = 100
 /** It stays interactive if a read has no more than one small exchange for each span of so many milliseconds. */
 const delayedExchangeMs = 4
 /** A large exchange counts so many up, and a small one counts one down. The upper half means bulk. */
 const largeExchangeScore = 4
 const bulkScoreMax = 64
-/** An interactive client is eager if most of its last reads came within this time after an answer. */
-const eagerMs = 0.7
-const eagernessMax = 64
 
 /** One for each connection. */
 export class ReadPace {
@@ -51,19 +53,14 @@ export class ReadPace {
   private lastGapMs = 0
   private bulkScore = 0
   private slowSteps = 0
-  private eagerness = 0
+  private msSinceBatch: number = batchMemoryMs
 
   get isInteractive(): boolean {
-    return this.smallExchanges === exchangesMin
+    return this.smallExchanges === exchangesMin && !this.sendsBatches
   }
 
-  get isEager(): boolean {
-    return this.eagerness > eagernessMax / 2
-  }
-
-  onInteractive(msSinceAnswer: number): void {
-    const change = msSinceAnswer < eagerMs ? 1 : -1
-    this.eagerness = Math.max(0, Math.min(this.eagerness + change, eagernessMax))
+  get sendsBatches(): boolean {
+    return this.msSinceBatch < batchMemoryMs
   }
 
   /** Whether a read of this size gives way to interactive clients. A short burst does not. */
@@ -99,8 +96,10 @@ export class ReadPace {
   /** Other records for the shards count as fractions of `messages`. For a backlog, only they are judged, since a stall delays reads and answers. */
   onRead(bytes: number, messages: number, msSinceLast: number, isBacklog = false): void {
     const exchanges = this.exchangesIn(msSinceLast)
+    const areFew = messages <= exchanges * exchangeMessagesMax
+    this.msSinceBatch = areFew ? Math.min(this.msSinceBatch + msSinceLast, batchMemoryMs) : 0
     const isSmall =
-      messages <= exchanges * exchangeMessagesMax &&
+      areFew &&
       (isBacklog || Math.max(bytes, this.writtenSinceRead) <= exchanges * exchangeBytesMax)
     this.lastGapMs = Math.round(Math.min(msSinceLast, exchangeGapMs))
     const isSoon = isBacklog || msSinceLast <= exchangeGapMs

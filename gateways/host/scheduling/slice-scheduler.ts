@@ -2,13 +2,12 @@
 // ReadPace), and work that comes in bulk: full-speed publishers, broadcasts, thousands of handshakes.
 //
 // That work waits here as small steps. Each round of the event loop runs one time slice of them, so an
-// interactive client waits for one slice at most. But a client that sends its next request as soon as it
-// has an answer would wait for a slice every time, so slices are followed by a pause for such eager clients.
+// interactive client waits for one slice at most.
 //
 // Bulk work is sliced while connections open, too. libuv accepts one connection in each round, so rounds that a
 // few full-speed publishers have made long would let only some dozen clients in each second.
 
-import type { TimeSource } from './time-source.ts'
+import type { TimeSource } from '../time-source.ts'
 
 /**
  * These kinds take turns by slices, since their steps differ much in length. A `sweep` goes over many connections,
@@ -27,19 +26,8 @@ const sliceMs = 0.2
 const sliceMsMax = 2
 /** While no client is interactive or connects, readers of streams may have so many milliseconds of a round. */
 export const replayMsMax = 50
-/** Beside an eager client, rounds with a slice get this share of the time. */
+/** On a busy thread, slices grow until they have this share of a round. */
 const timeShare = 0.4
-/** A shorter pause would be over before the client gets the CPU, so short ones are added up. */
-const pauseMsMin = 2
-const pauseMsMax = 10
-/**
- * Eager clients may be waiting for the very steps that are paused, such as the replies of a busy server.
- * After so many pauses in a row that they have not used, there is none for so many milliseconds.
- */
-const unusedPausesMax = 3
-const backoffMs = 500
-/** What rounds regularly take beyond this, without their slices, is the work of other clients. */
-const ownRoundMs = 0.4
 /**
  * Each interactive read buys so many milliseconds of slicing, up to a limit. So a client that sends now
  * and then costs bulk traffic little. Slicing also goes on for so long after the last step of a handshake.
@@ -66,7 +54,7 @@ export class SliceScheduler {
     hello: [],
     accept: [],
   }
-  private state: 'idle' | 'planned' | 'paused' = 'idle'
+  private isPlanned = false
   private plannedAt = 0
   private stepCount = 0
   private turn = 0
@@ -74,14 +62,8 @@ export class SliceScheduler {
   private lastRoundMs = 0
   private slicingUntil = Number.NEGATIVE_INFINITY
   private handshakesUntil = Number.NEGATIVE_INFINITY
-  /** Until this time, steps have had more than their share. */
-  private overdrawnUntil = 0
   private interactiveAt = Number.NEGATIVE_INFINITY
   private stalledAt = Number.NEGATIVE_INFINITY
-  private eagerReadAt = 0
-  private unusedPauses = 0
-  private backoffUntil = 0
-  private hasTimer = false
 
   /**
    * `finishTurn` does the work that is left to the end of a round, so that it counts for whoever caused it.
@@ -94,12 +76,10 @@ export class SliceScheduler {
   }
 
   /** An interactive client has sent something. */
-  onInteractive(now: number, isEager: boolean): void {
+  onInteractive(now: number): void {
     if (!this.isEnabled) return
     this.slicingUntil = Math.min(Math.max(this.slicingUntil, now) + slicingMs, now + slicingMsMax)
     this.interactiveAt = now
-    if (isEager) this.eagerReadAt = now
-    this.checkPause(now)
   }
 
   /**
@@ -113,11 +93,6 @@ export class SliceScheduler {
 
   isAfterStall(now: number): boolean {
     return now < this.stalledAt + afterStallMs
-  }
-
-  /** Whether steps wait so that eager clients have the thread to themselves. */
-  get isPaused(): boolean {
-    return this.state === 'paused'
   }
 
   /** Whether traffic in bulk has to be divided into steps. */
@@ -134,7 +109,7 @@ export class SliceScheduler {
     if (!this.isEnabled) return true
     this.handshakesUntil = Number.POSITIVE_INFINITY
     if (now < this.slicingUntil || this.stepCount > 0) return false
-    if (this.state === 'idle') this.plan(now)
+    if (!this.isPlanned) this.plan(now)
     return this.immediateCount++ < immediateSteps
   }
 
@@ -147,39 +122,13 @@ export class SliceScheduler {
   add(kind: StepKind, step: () => void): void {
     this.steps[kind].push(step)
     this.stepCount++
-    if (this.state === 'idle') this.plan(this.time.now())
+    if (!this.isPlanned) this.plan(this.time.now())
   }
 
   private plan(now: number): void {
     this.plannedAt = now
-    if (now + pauseMsMin < this.pauseEnd() && now >= this.backoffUntil) {
-      this.state = 'paused'
-      this.checkPause(now)
-    } else {
-      this.state = 'planned'
-      setImmediate(this.runSlice)
-    }
-  }
-
-  private pauseEnd(): number {
-    return Math.min(this.overdrawnUntil, this.eagerReadAt + pauseMsMax)
-  }
-
-  /** Timers count whole milliseconds, so most pauses are ended by a read. */
-  private checkPause(now: number): void {
-    if (this.state !== 'paused') return
-    if (now >= this.pauseEnd()) {
-      const wasUsed = this.eagerReadAt > (this.plannedAt + now) / 2
-      this.unusedPauses = wasUsed ? 0 : this.unusedPauses + 1
-      if (this.unusedPauses >= unusedPausesMax) this.backoffUntil = now + backoffMs
-      this.plan(now)
-    } else if (!this.hasTimer) {
-      this.hasTimer = true
-      this.time.callAt(this.pauseEnd(), () => {
-        this.hasTimer = false
-        this.checkPause(this.time.now())
-      })
-    }
+    this.isPlanned = true
+    setImmediate(this.runSlice)
   }
 
   private readonly runSlice = (): void => {
@@ -209,11 +158,7 @@ export class SliceScheduler {
     const end = time.now()
     if (!this.hasHandshakes())
       this.handshakesUntil = Math.min(this.handshakesUntil, end + slicingMs)
-    // The round counts too: steps cause reads, further turns of the shard, and work of other threads.
-    const usedMs = end - this.plannedAt - Math.max(0, usualMs - ownRoundMs)
-    const from = Math.max(this.overdrawnUntil, this.plannedAt)
-    this.overdrawnUntil = Math.min(from + usedMs / timeShare, end + pauseMsMax)
-    this.state = 'idle'
+    this.isPlanned = false
     if (this.stepCount > 0) this.plan(end)
   }
 

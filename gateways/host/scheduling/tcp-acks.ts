@@ -7,8 +7,8 @@
 // Linux can be told to acknowledge at once, which costs a system call and a packet. So that is done for the first
 // unanswered reads of a connection, and later only for a client that has been seen to wait.
 
-import type { Libc } from '../../shared/libc.ts'
-import { loadLibc } from '../../shared/libc.ts'
+import type { Libc } from '../../../shared/system/libc.ts'
+import { loadLibc } from '../../../shared/system/libc.ts'
 
 export const acksAtFirst = 32
 export const acksAfterStall = 4096

@@ -1,8 +1,8 @@
 // Finds the user name in a verified client certificate.
 
 import type { X509Certificate } from 'node:crypto'
-import { attributeLabel } from './attribute-labels.ts'
-import type { AlternativeNameChoice, CertificateLogin } from './listener-plan.ts'
+import { attributeLabel } from '../attribute-labels.ts'
+import type { AlternativeNameChoice, CertificateLogin } from '../listener-plan.ts'
 
 /**
  * The user name by the setting `ssl_cert_login_from`. Undefined if the certificate lacks the field.

@@ -4,8 +4,8 @@
 // of its own can take most of a second merely to be parsed, so X509Certificate is of no use here. Whether a
 // certificate is valid and trusted is still decided by OpenSSL alone.
 
-import { DerReader, listIn } from '../../shared/der-reader.ts'
-import { Tag } from '../../shared/der-tags.ts'
+import { DerReader, listIn } from '../../../shared/der-reader.ts'
+import { Tag } from '../../../shared/der-tags.ts'
 
 /** RabbitMQ's default allows ten authorities between a peer's certificate and the root. */
 const certificatesMax = 12

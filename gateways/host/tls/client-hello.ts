@@ -2,7 +2,7 @@
 // has to choose when OpenSSL gets it. Until then a socket takes none of OpenSSL's memory either.
 
 import type { Socket } from 'node:net'
-import type { TlsPlan } from './listener-plan.ts'
+import type { TlsPlan } from '../listener-plan.ts'
 import { messageHeadBytes, RecordType, recordHeadBytes } from './tls-records.ts'
 
 export interface HelloEvents {

@@ -5,18 +5,24 @@
 // it has sent. Nothing tells us when more has arrived, so we look at growing intervals. A stream between the socket
 // and TLS would not need that, but would be in the way of all messages for the life of the connection.
 //
-// This uses `_init` of TLSSocket, and `_parent`, `fd`, `receive`, `reading`, `readStart` and `readStop` of the
-// handles. They are not documented, but the same in Node.js 20 to 26. On Windows a socket has no `fd`, and is not
-// metered.
+// What Node.js lacks is a limit on the bytes of a handshake, and a way to see or limit the peer's certificates before
+// OpenSSL checks them (OpenSSL has SSL_CTX_set_max_cert_list, SSL_CTX_set_verify_depth and
+// SSL_CTX_set_cert_verify_callback). Once it offers those, this file, handshake-filter.ts and tls-records.ts can go.
+//
+// On Windows a socket has no file descriptor, and is not metered.
 
 import { readSync } from 'node:fs'
 import type { Socket } from 'node:net'
-import { TLSSocket } from 'node:tls'
-import type { Pace } from './admission.ts'
+import type { TLSSocket } from 'node:tls'
+import type { TakenSocket } from '../../../shared/system/node-internals.ts'
+import {
+  catchTlsSocket,
+  descriptorOf,
+  takeOverReading,
+} from '../../../shared/system/node-internals.ts'
+import type { Pace } from '../admission/admission.ts'
+import type { TlsPlan } from '../listener-plan.ts'
 import { HandshakeFilter } from './handshake-filter.ts'
-import type { TlsPlan } from './listener-plan.ts'
-import type { Handle } from './socket-holds.ts'
-import { handleOf } from './socket-holds.ts'
 
 /** A server may have a thousand names, and may list all public authorities when it asks for a certificate. */
 const serverBytesMax = 64 * 1024
@@ -75,18 +81,16 @@ export function meterServer(secure: TLSSocket, pace: Pace, socket: Socket = secu
 }
 
 function meter(socket: Socket, secure: TLSSocket, parts: MeterParts): void {
-  if ((handleOf(socket)?.fd ?? -1) >= 0) new MeteredHandshake(socket, secure, parts).begin()
+  if (descriptorOf(socket) >= 0) new MeteredHandshake(socket, secure, parts).begin()
 }
 
 class MeteredHandshake {
   private readonly socket: Socket
   private readonly secure: TLSSocket
   private readonly parts: MeterParts
-  private readonly tcp: Handle
-  private readonly tls: Handle & { readonly _parent: Handle; receive(bytes: Buffer): void }
+  private readonly taken: TakenSocket
   private readonly begunAt = performance.now()
   private readonly filter: HandshakeFilter
-  private readonly giveBack: () => void
   private passedBytes = 0
   private isMetered = true
 
@@ -95,9 +99,7 @@ class MeteredHandshake {
     this.secure = secure
     this.parts = parts
     this.filter = new HandshakeFilter(secure)
-    this.tls = handleOf(secure) as typeof this.tls
-    this.tcp = this.tls._parent
-    this.giveBack = takeOverReading(this.tcp, this.tls)
+    this.taken = takeOverReading(secure)
     secure.on('keylog', this.onSecret).prependListener('secure', this.release)
   }
 
@@ -143,7 +145,7 @@ class MeteredHandshake {
     const { socket } = this
     if (socket.readableLength > 0) return socket.read(socket.readableLength).subarray(0, bytesMax)
     try {
-      const size = readSync(this.tcp.fd, readBuffer.subarray(0, bytesMax))
+      const size = readSync(this.taken.descriptor, readBuffer.subarray(0, bytesMax))
       if (size > 0) return readBuffer.subarray(0, size)
       this.parts.onFailure(
         Object.assign(new Error('the connection was closed during the TLS handshake'), {
@@ -158,13 +160,13 @@ class MeteredHandshake {
   }
 
   private pass(bytes: Buffer): void {
-    const { filter, secure, tls } = this
+    const { filter, secure, taken } = this
     this.passedBytes += bytes.length
     // The filter would drop the records for which OpenSSL refuses a replay, and the socket would stay open.
-    if (!this.parts.hasCertificates) return tls.receive(bytes)
+    if (!this.parts.hasCertificates) return taken.feed(bytes)
     for (let checked = this.check(bytes); checked?.length; checked = this.check())
-      tls.receive(checked)
-    if (!this.isMetered && !secure.destroyed) tls.receive(filter.held)
+      taken.feed(checked)
+    if (!this.isMetered && !secure.destroyed) taken.feed(filter.held)
   }
 
   private check(bytes?: Buffer): Buffer | undefined {
@@ -185,42 +187,6 @@ class MeteredHandshake {
   private readonly release = (): void => {
     this.isMetered = false
     this.secure.off('keylog', this.onSecret).off('secure', this.release)
-    this.giveBack()
+    this.taken.giveBack()
   }
-}
-
-/** Keeps Node.js from reading until the returned function is called. A socket that is held by then stays so. */
-function takeOverReading(tcp: Handle, tls: Handle): () => void {
-  let isWanted = tcp.reading === true
-  const want = (value: boolean) => (): void => {
-    isWanted = value
-  }
-  tcp.readStop()
-  for (const handle of [tcp, tls])
-    Object.assign(handle, { readStart: want(true), readStop: want(false) })
-  return () => {
-    for (const handle of [tcp, tls]) {
-      // To delete the properties would make V8 slower at all others of the handle.
-      const { readStart, readStop } = Object.getPrototypeOf(handle) as Handle
-      Object.assign(handle, { readStart, readStop })
-    }
-    if (isWanted) tls.readStart()
-  }
-}
-
-/** Returns the socket that a TLS server makes during `handOver`. The server shows it only after the handshake. */
-function catchTlsSocket(handOver: () => void): TLSSocket | undefined {
-  const prototype = TLSSocket.prototype as TLSSocket & { _init(...parts: unknown[]): void }
-  const init = prototype._init
-  let made: TLSSocket | undefined
-  prototype._init = function (...parts) {
-    made = this
-    init.apply(this, parts)
-  }
-  try {
-    handOver()
-  } finally {
-    prototype._init = init
-  }
-  return made
 }

@@ -2,17 +2,9 @@
 // so it is better to send none. Its signature is left to them.
 
 import type { X509Certificate } from 'node:crypto'
-import { DerReader } from '../../shared/der-reader.ts'
-import { Tag } from '../../shared/der-tags.ts'
-
-/** The tags of RFC 6960, 4.2.1. */
-const OcspTag = {
-  status: 0x0a,
-  responseBytes: 0xa0,
-  responderIds: [0xa1, 0xa2],
-  certificateStates: [0x80, 0xa1, 0x82],
-  nextUpdate: 0xa0,
-} as const
+import { createRequire } from 'node:module'
+import type * as Ocsp from '@peculiar/asn1-ocsp'
+import type * as Schema from '@peculiar/asn1-schema'
 
 export class OcspStaple {
   private readonly response: Buffer
@@ -28,8 +20,9 @@ export class OcspStaple {
   ) {
     this.response = response
     this.onUnusable = onUnusable
+    const parse = loadParser()
     try {
-      const expiry = expiryFor(response, certificate)
+      const expiry = expiryFor(parse(response), certificate)
       if (expiry === undefined) this.giveUp('it is for another certificate')
       else this.expiry = expiry
     } catch {
@@ -50,24 +43,31 @@ export class OcspStaple {
   }
 }
 
-/** Undefined if the response does not mention the certificate. Throws if it is malformed, or tells of an error. */
-function expiryFor(response: Buffer, { serialNumber }: X509Certificate): number | undefined {
-  const outer = new DerReader(response).enter()
-  if (outer.take(OcspTag.status)[0] !== 0) throw new Error('the responder has reported an error')
-  const typed = outer.enter(OcspTag.responseBytes).enter()
-  typed.take(Tag.oid)
-  const data = typed.enter(Tag.octetString).enter().enter()
-  for (const tag of [Tag.version, ...OcspTag.responderIds, Tag.generalizedTime]) data.skipIf(tag)
-  for (const answers = data.enter(); !answers.isAtEnd;) {
-    const answer = answers.enter()
-    const id = answer.enter()
-    for (const tag of [Tag.sequence, Tag.octetString, Tag.octetString]) id.take(tag)
-    if (BigInt(`0x${id.take(Tag.integer).toString('hex')}`) !== BigInt(`0x${serialNumber}`))
-      continue
-    for (const tag of [...OcspTag.certificateStates, Tag.generalizedTime]) answer.skipIf(tag)
-    return answer.isAt(OcspTag.nextUpdate)
-      ? answer.enter(OcspTag.nextUpdate).takeTime()
-      : Number.POSITIVE_INFINITY
+/** Undefined if no answer is about the certificate. */
+function expiryFor(
+  answers: readonly Ocsp.SingleResponse[],
+  { serialNumber }: X509Certificate,
+): number | undefined {
+  const answer = answers.find(
+    ({ certID }) =>
+      BigInt(`0x${Buffer.from(certID.serialNumber).toString('hex')}`) ===
+      BigInt(`0x${serialNumber}`),
+  )
+  return answer && (answer.nextUpdate?.getTime() ?? Number.POSITIVE_INFINITY)
+}
+
+/** Only listeners with a response load it. It throws if a response is malformed, or tells of an error. */
+function loadParser(): (response: Buffer) => Ocsp.SingleResponse[] {
+  const path = createRequire(import.meta.url).resolve('@peculiar/asn1-ocsp')
+  const require = createRequire(path)
+  const { BasicOCSPResponse, OCSPResponse }: typeof Ocsp = require(path)
+  // Only the version that the classes were declared with can parse them, and ours may be another.
+  const { AsnConvert }: typeof Schema = require('@peculiar/asn1-schema')
+  return (response) => {
+    const { responseStatus, responseBytes } = AsnConvert.parse(response, OCSPResponse)
+    if (responseStatus !== 0 || responseBytes === undefined)
+      throw new Error('the responder has reported an error')
+    const basic = AsnConvert.parse(responseBytes.response.buffer, BasicOCSPResponse)
+    return basic.tbsResponseData.responses
   }
-  return undefined
 }

@@ -1,7 +1,7 @@
 // Finds the open connections whose certificates a new revocation list names. OpenSSL checks only in the handshake.
 
 import type { TLSSocket } from 'node:tls'
-import { revokedBy } from '../../shared/revocation-lists.ts'
+import { revokedBy } from '../../../shared/revocation-lists.ts'
 
 export class RevokedClients {
   /** Each socket, with whether its handshake is done. */

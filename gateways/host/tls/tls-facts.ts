@@ -2,8 +2,8 @@
 
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
+import type { CertificateFacts, TlsFacts } from '../client-facts.ts'
 import { distinguishedName } from './certificate.ts'
-import type { CertificateFacts, TlsFacts } from './client-facts.ts'
 
 /** Undefined for a socket without TLS. */
 export function tlsFactsOf(socket: Socket): TlsFacts | undefined {
@@ -18,10 +18,11 @@ export function tlsFactsOf(socket: Socket): TlsFacts | undefined {
 function certificateOf(socket: TLSSocket): CertificateFacts | undefined {
   const certificate = socket.getPeerX509Certificate()
   if (certificate === undefined) return undefined
-  const { issuer, subject, validFrom, validTo } = certificate
+  const { issuer, serialNumber, subject, validFrom, validTo } = certificate
   return {
     subject: distinguishedName(subject) ?? '',
     issuer: distinguishedName(issuer) ?? '',
+    serialNumber: serialNumber.replace(/^0+(?=.)/, ''),
     validFrom,
     validTo,
   }

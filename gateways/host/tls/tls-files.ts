@@ -6,9 +6,9 @@ import { readFileSync, statSync } from 'node:fs'
 import { Socket } from 'node:net'
 import type { SecureContext, SecureContextOptions } from 'node:tls'
 import { createSecureContext, TLSSocket } from 'node:tls'
-import type { Config } from '../../shared/config/schema.ts'
-import { usedTlsGroups } from '../../shared/config/services.ts'
-import type { FileTexts, KeptTlsFiles, KeyPairPlan } from '../../shared/tls-check.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { usedTlsGroups } from '../../../shared/config/services.ts'
+import type { FileTexts, KeptTlsFiles, KeyPairPlan } from '../../../shared/tls-check.ts'
 import {
   checkKeyPair,
   explainedContext,
@@ -16,9 +16,9 @@ import {
   findValidityProblem,
   keptBytes,
   requirePem,
-} from '../../shared/tls-check.ts'
-import type { TlsPlan } from './listener-plan.ts'
-import { planTls } from './listener-plan.ts'
+} from '../../../shared/tls-check.ts'
+import type { TlsPlan } from '../listener-plan.ts'
+import { planTls } from '../listener-plan.ts'
 import { cheapGroups, isAvailable } from './tls-groups.ts'
 
 /** A certificate with its key. */

@@ -10,9 +10,10 @@
 
 import type { Socket } from 'node:net'
 import type { Server, TLSSocket } from 'node:tls'
-import { TokenBucket } from '../../shared/token-bucket.ts'
-import type { SocketHolds } from './socket-holds.ts'
-import { socketBelow, strangersOf } from './strangers.ts'
+import { socketBelow } from '../../../shared/system/node-internals.ts'
+import { TokenBucket } from '../../../shared/token-bucket.ts'
+import type { SocketHolds } from '../admission/socket-holds.ts'
+import { strangersOf } from '../admission/strangers.ts'
 
 export const handshakesPerRound = 4
 /** Each takes about 5 microseconds, however small it is. */

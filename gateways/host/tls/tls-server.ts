@@ -1,26 +1,25 @@
 // Gives a TLS server its certificates, and new ones when their files change. Connections that are open
 // are not affected by that, except revoked ones and those of HTTPS (see trust-changes.ts).
 
-import { randomBytes } from 'node:crypto'
+import { createHmac, randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { SecureContext, Server, TLSSocket, TlsOptions } from 'node:tls'
-import { remoteAddressOf } from '../../shared/addresses.ts'
-import type { Log } from '../../shared/log.ts'
-import type { FileTexts, KeptTlsFiles } from '../../shared/tls-check.ts'
-import { checkReplacement } from '../../shared/tls-check.ts'
+import { remoteAddressOf } from '../../../shared/addresses.ts'
+import { ticketKeyMs } from '../../../shared/config/gateway-threads.ts'
+import type { Log } from '../../../shared/log.ts'
+import type { FileTexts, KeptTlsFiles } from '../../../shared/tls-check.ts'
+import { checkReplacement } from '../../../shared/tls-check.ts'
+import type { SocketHolds } from '../admission/socket-holds.ts'
+import type { TlsPlan } from '../listener-plan.ts'
 import { distinguishedName } from './certificate.ts'
-import type { TlsPlan } from './listener-plan.ts'
 import { OcspStaple } from './ocsp-staple.ts'
 import { RevokedClients } from './revoked-clients.ts'
-import type { SocketHolds } from './socket-holds.ts'
 import type { TlsFiles } from './tls-files.ts'
 import { readTlsFiles, stampOf } from './tls-files.ts'
 import { limitTls } from './tls-limits.ts'
 
 /** Files are checked at most once a second, however many clients connect. */
 const checkMs = 1000
-/** Whoever gets the key of session tickets can read the sessions of TLS 1.2 that it was used for. */
-export const ticketKeyMs: number = 3_600_000
 const ticketKeyBytes = 48
 
 /** A client whose certificate is not accepted. Its subject may be made up. */
@@ -51,6 +50,7 @@ export class ListenerTls {
   /** When a certificate in the files becomes valid. They are read again then, though they have not changed. */
   private validAt = Number.POSITIVE_INFINITY
   private checkedAt = Number.NEGATIVE_INFINITY
+  private shared: { readonly secret: Uint8Array; readonly listener: string } | undefined
 
   /** Throws if the files are unusable, unless earlier ones were kept. */
   constructor(plan: TlsPlan, log: Log, holds: SocketHolds, kept?: KeptTlsFiles) {
@@ -97,10 +97,7 @@ export class ListenerTls {
         reason: 'the client changes its TLS key too often',
       }),
     )
-    const rotation = setInterval(
-      () => server.setTicketKeys(randomBytes(ticketKeyBytes)),
-      ticketKeyMs,
-    ).unref()
+    const rotation = setInterval(() => this.setTicketKeys(), ticketKeyMs).unref()
     server.once('close', () => clearInterval(rotation))
     if (ocspFile) {
       server.on('OCSPRequest', (certificate, _issuer, done) => {
@@ -142,8 +139,8 @@ export class ListenerTls {
       this.stamp = stampOf(this.plan)
       this.files = this.readInPlaceOf(this.files.certificateTexts)
       this.staple = this.newStaple()
-      // This also changes the keys of session tickets, so a revoked client cannot resume its session.
       this.server?.setSecureContext(this.files.main.options)
+      this.setTicketKeys()
       this.log.info('TLS certificate files read again')
       if (trustOf(this.files) === trust) return
       this.onTrustChange?.()
@@ -151,6 +148,24 @@ export class ListenerTls {
     } catch (error) {
       this.logUnusable(error as Error)
     }
+  }
+
+  /** Accepts the session tickets of all threads that have this secret and serve the same listener. */
+  shareTickets(secret: Uint8Array, listener: string): void {
+    this.shared = { secret, listener }
+    this.setTicketKeys()
+  }
+
+  /** Shared keys change with the files as random ones do, so a revoked client cannot resume its session. */
+  private setTicketKeys(): void {
+    const { files, shared } = this
+    this.server?.setTicketKeys(
+      shared === undefined
+        ? randomBytes(ticketKeyBytes)
+        : createHmac('sha384', shared.secret)
+            .update(`${shared.listener} ${files.main.certificate.fingerprint256} ${trustOf(files)}`)
+            .digest(),
+    )
   }
 
   private addressOf(socket: Socket): string {

@@ -3,6 +3,8 @@
 
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
+import type { Chunks, OnWritten } from '../../../shared/system/node-internals.ts'
+import { encryptMany, encryptOne, interceptWrites } from '../../../shared/system/node-internals.ts'
 
 export const partBytes: number = 256 * 1024
 /** Parts cost up to a quarter of the throughput, so a thread may have so many bytes in larger writes. */
@@ -12,43 +14,38 @@ let wholeBytes = 0
 const waitingParts: (() => void)[] = []
 const roundMsMax = 2
 
-type Chunks = { chunk: Buffer | string; encoding: BufferEncoding }[]
-type Done = (error?: Error | null) => void
-
 /** Beyond `wholeBytesMax`, a TLS socket encrypts a part of a large write only when the kernel has taken the part before. */
 export function encryptInParts(socket: Socket): void {
-  if (!(socket instanceof TLSSocket)) return
-  socket._write = writeOne
-  socket._writev = writeMany
+  if (socket instanceof TLSSocket) interceptWrites(socket, writeOne, writeMany)
 }
 
 function writeOne(
   this: Socket,
   chunk: Buffer | string,
   encoding: BufferEncoding,
-  done: Done,
+  done: OnWritten,
 ): void {
   if (chunk.length > partBytes) writeMany.call(this, [{ chunk, encoding }], done)
-  else TLSSocket.prototype._write.call(this, chunk, encoding, done)
+  else encryptOne(this, chunk, encoding, done)
 }
 
-function writeMany(this: Socket, chunks: Chunks, done: Done): void {
+function writeMany(this: Socket, chunks: Chunks, done: OnWritten): void {
   const bytes = chunks.reduce((sum, { chunk }) => sum + chunk.length, 0)
   if (wholeBytes + bytes > wholeBytesMax) return writeParts(this, partsOf(chunks), done)
   wholeBytes += bytes
-  TLSSocket.prototype._writev?.call(this, chunks, (error) => {
+  encryptMany(this, chunks, (error) => {
     wholeBytes -= bytes
     done(error)
   })
 }
 
-function writeParts(socket: Socket, parts: Chunks[], done: Done): void {
+function writeParts(socket: Socket, parts: Chunks[], done: OnWritten): void {
   const writeNext = (): void => {
     // The memory of the chunks is used again as soon as the socket is closed.
     if (socket.destroyed) done()
-    else TLSSocket.prototype._writev?.call(socket, parts.shift() as Chunks, onWritten)
+    else encryptMany(socket, parts.shift() as Chunks, onWritten)
   }
-  const onWritten: Done = (error) => {
+  const onWritten: OnWritten = (error) => {
     if (error || parts.length === 0) done(error)
     else if (waitingParts.push(writeNext) === 1) setImmediate(writeWaitingParts, performance.now())
   }

@@ -10,7 +10,7 @@ import type {
 } from '../../../shared/topology/records.ts'
 import { tableToJson } from '../arguments.ts'
 import type { Catalog } from '../catalog.ts'
-import { markOf } from '../declared-marks.ts'
+import { declaredMarkOf } from '../declared-marks.ts'
 import type { Json, ListSource } from '../lists/list.ts'
 import { joinLists } from '../lists/list.ts'
 import { propertiesKey } from './properties-key.ts'
@@ -69,7 +69,7 @@ export function renderBinding({
     arguments: tableToJson(args),
     properties_key: propertiesKey(routingKey, args),
     // Those of the default exchange cannot be deleted.
-    mark: source.name === '' ? undefined : markOf(source, destination),
+    mark: source.name === '' ? undefined : declaredMarkOf(source, destination),
   }
 }
 

@@ -1,7 +1,7 @@
 // What single connections and channels have counted before. Nobody keeps that of all clients: a history begins
 // with the first request that asks for it, and ends when the client goes, or nobody reads it any more.
 
-import type { HttpHost } from '../../host/http-app.ts'
+import type { HttpHost } from '../../host/http/http-app.ts'
 import type { Span } from '../statistics/history.ts'
 import { History, seriesOf } from '../statistics/history.ts'
 import type { CounterSource } from '../statistics/message-stats.ts'

@@ -10,7 +10,7 @@ import type {
   ClientName,
   ClientQuestion,
 } from '../../host/client-facts.ts'
-import type { HttpHost } from '../../host/http-app.ts'
+import type { HttpHost } from '../../host/http/http-app.ts'
 import { refusedError } from '../api-error.ts'
 
 type Kind = ClientFacts['kind']

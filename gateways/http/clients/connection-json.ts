@@ -47,6 +47,7 @@ export function connectionToJson(
     timeout: facts.heartbeatSeconds,
     client_properties: tableToJson(facts.properties),
     ...(facts.containerId === undefined ? {} : { container_id: facts.containerId }),
+    ...(facts.sessionId === undefined ? {} : { session_id: facts.sessionId }),
     ...(facts.mqttSession && {
       mqtt_session: facts.mqttSession.name,
       is_told_close_reason: !facts.hearsNoReason,
@@ -183,6 +184,7 @@ function tlsToJson(tls: TlsFacts | undefined): Json {
     ssl_hash: hash?.toLowerCase() ?? null,
     peer_cert_subject: certificate?.subject ?? null,
     peer_cert_issuer: certificate?.issuer ?? null,
+    peer_cert_serial_number: certificate?.serialNumber ?? null,
     peer_cert_validity:
       certificate === undefined ? null : `${certificate.validFrom} - ${certificate.validTo}`,
   }

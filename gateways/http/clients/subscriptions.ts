@@ -31,6 +31,7 @@ export function subscriptionToJson(subscription: Subscription): Json {
   const common = { name: subscriptionName(subscription), queue: subscription.queue ?? null }
   if (!isOfMqtt(subscription))
     return { ...common, id: subscription.id ?? null, ack: subscription.ackMode }
-  const { noLocal, qos, retainAsPublished } = subscription
-  return { ...common, qos, no_local: noLocal, retain_as_published: retainAsPublished }
+  const { id, noLocal, qos, retainAsPublished } = subscription
+  const options = { qos, no_local: noLocal, retain_as_published: retainAsPublished }
+  return { ...common, ...options, ...(id > 0 && { identifier: id }) }
 }

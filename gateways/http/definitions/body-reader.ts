@@ -4,6 +4,7 @@ import { DefinitionsError } from '../../../shared/definitions/faults.ts'
 import { decodeFile, parseFileText } from '../../../shared/definitions/file-text.ts'
 import type { ReadDefinitions } from '../../../shared/definitions/reader.ts'
 import { readDefinitions } from '../../../shared/definitions/reader.ts'
+import type { SystemExchange } from '../../../shared/topology/system-exchanges.ts'
 
 export interface UploadedBody {
   readonly bytes: Uint8Array
@@ -11,6 +12,7 @@ export interface UploadedBody {
   readonly contentType: string
   /** Everything is for this vhost, whatever the file says; undefined: the file is for the node. */
   readonly vhost: string | undefined
+  readonly system?: readonly SystemExchange[]
 }
 
 export interface Upload {
@@ -23,10 +25,15 @@ export interface Upload {
 const ownPage = /^(?![\w+.-]*:|[\\/]{2})[\x21-\x7e]*$/
 
 /** Throws a DefinitionsError if the file cannot be used. */
-export async function readBody({ bytes, contentType, vhost }: UploadedBody): Promise<Upload> {
+export async function readBody({
+  bytes,
+  contentType,
+  vhost,
+  system,
+}: UploadedBody): Promise<Upload> {
   if (!contentType.startsWith('multipart/form-data')) {
     return {
-      file: readDefinitions(await parseFileText(decodeFile(bytes)), vhost),
+      file: readDefinitions(await parseFileText(decodeFile(bytes)), vhost, system),
       redirect: undefined,
     }
   }
@@ -36,7 +43,7 @@ export async function readBody({ bytes, contentType, vhost }: UploadedBody): Pro
   if (file === null) throw new DefinitionsError("the form has no field 'file'")
   const text = typeof file === 'string' ? file : decodeFile(await file.bytes())
   return {
-    file: readDefinitions(await parseFileText(text), vhost),
+    file: readDefinitions(await parseFileText(text), vhost, system),
     redirect: typeof redirect === 'string' && ownPage.test(redirect) ? redirect : undefined,
   }
 }

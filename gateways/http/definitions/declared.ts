@@ -2,13 +2,10 @@
 
 import type { Config } from '../../../shared/config/schema.ts'
 import type { Definitions } from '../../../shared/definitions/definitions.ts'
-import {
-  definitionsOfNode,
-  definitionsOfVhost,
-} from '../../../shared/definitions/topology-definitions.ts'
 import type { Gradual } from '../../../shared/gradual.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
 import type { Api } from '../api.ts'
+import { definitionsOfNode, definitionsOfVhost } from './topology-definitions.ts'
 
 /** All definitions of the node, or those of `vhost`. */
 export function declaredOn(

@@ -1,11 +1,11 @@
 // What two definitions of the same thing differ in. Of each kind: what makes two of them the same thing,
 // and what a definitions file says about it.
 
-import type { JsonObject } from '../message/json-table.ts'
-import { isJsonObject, tableToJson } from '../message/json-table.ts'
-import type { FieldTable } from '../message/value.ts'
-import { mapKey } from '../text-map.ts'
-import type { DefinitionKind, DefinitionOf } from './definitions.ts'
+import type { DefinitionKind, DefinitionOf } from '../../../shared/definitions/definitions.ts'
+import type { JsonObject } from '../../../shared/message/json-table.ts'
+import { isJsonObject, tableToJson } from '../../../shared/message/json-table.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import { mapKey } from '../../../shared/text-map.ts'
 
 export interface Difference {
   readonly field: string

@@ -11,8 +11,9 @@ import type { Definitions } from '../../../shared/definitions/definitions.ts'
 import { noDefinitions } from '../../../shared/definitions/definitions.ts'
 import { DefinitionsError } from '../../../shared/definitions/faults.ts'
 import type { Gradual } from '../../../shared/gradual.ts'
+import type { SystemExchange } from '../../../shared/topology/system-exchanges.ts'
+import { inTurns } from '../../../shared/turns.ts'
 import { badRequest } from '../api-error.ts'
-import { inTurns } from '../turns.ts'
 import type { Upload, UploadedBody } from './body-reader.ts'
 import { readBody } from './body-reader.ts'
 import type { PackedPart, PackedUpload } from './reader-worker.ts'
@@ -22,12 +23,17 @@ const shortFile = 100_000
 const idleMs = 10_000
 
 export class FileReader {
+  private readonly system: readonly SystemExchange[]
   private pool: Promise<Piscina> | undefined
+
+  constructor(system: readonly SystemExchange[] = []) {
+    this.system = system
+  }
 
   /** Reads a body that was taken as bytes. Throws a 400 if it is no definitions file. */
   async read({ body, headers }: FastifyRequest, vhost: string | undefined): Promise<Upload> {
     const bytes = Buffer.isBuffer(body) ? body : Buffer.alloc(0)
-    const upload = { bytes, contentType: headers['content-type'] ?? '', vhost }
+    const upload = { bytes, contentType: headers['content-type'] ?? '', vhost, system: this.system }
     try {
       return await (bytes.length <= shortFile ? readBody(upload) : this.readElsewhere(upload))
     } catch (error) {

@@ -4,14 +4,14 @@
 import type { CommandAnswer, CommandName, CommandOf } from '../../../shared/bus/commands.ts'
 import type { ImportStep } from '../../../shared/definitions/import.ts'
 import { runSteps } from '../../../shared/definitions/import.ts'
-import type { Plan } from '../../../shared/definitions/plan.ts'
-import { stepsOfPlan } from '../../../shared/definitions/plan.ts'
 import { firstWarnings, logWarnings } from '../../../shared/definitions/warnings.ts'
 import { plainTextOf } from '../../../shared/errors.ts'
 import type { Api } from '../api.ts'
 import { ApiError, badRequest } from '../api-error.ts'
 import { askLinks } from '../link-status.ts'
 import type { Json } from '../lists/list.ts'
+import type { Plan } from './plan.ts'
+import { stepsOfPlan } from './plan.ts'
 import { sendCommand } from './send-command.ts'
 import type { UploadPlan } from './upload-plan.ts'
 
@@ -37,13 +37,14 @@ export class Import {
   error: ApiError | undefined
 
   constructor(api: Api, id: number, { plan: { plan, warnings }, ...asked }: ImportRequest) {
-    const { missing, deletions } = plan
+    const { missing, altered, deletions } = plan
     this.id = id
     this.api = api
     this.asked = asked
     this.startedAt = api.host.wall()
     this.total =
       Object.values(missing).reduce((sum, { length }) => sum + length, 0) +
+      altered.length +
       deletions.reduce((sum, { count }) => sum + count, 0)
     this.endedAt = undefined
     this.done = 0

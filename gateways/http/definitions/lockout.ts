@@ -1,11 +1,11 @@
 // Keeps an import from leaving no administrator who can log in.
 
 import type { AdministratorGuard } from '../../../shared/bus/command-conditions.ts'
-import type { Plan } from '../../../shared/definitions/plan.ts'
 import type { Account } from '../../../shared/topology/lockout.ts'
 import { lockoutBy } from '../../../shared/topology/lockout.ts'
 import type { Api } from '../api.ts'
 import { ApiError } from '../api-error.ts'
+import type { Plan } from './plan.ts'
 
 /** Throws a 412. No import deletes the user who asks for it, but it may take that user's tag or password. */
 export function checkNoLockout(api: Api, plan: Plan, guard: AdministratorGuard): void {
@@ -19,6 +19,7 @@ export function checkNoLockout(api: Api, plan: Plan, guard: AdministratorGuard):
       ...user,
       // It counts only whether there is a password.
       passwordHash: user.password ?? user.passwordHash,
+      hashingAlgorithm: '',
       additionalPasswords: user.additionalPasswords ?? users.get(user.name)?.additionalPasswords,
     })
   }

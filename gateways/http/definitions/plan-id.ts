@@ -2,12 +2,12 @@
 // digest, so no node has to remember a plan, and any node of a cluster can check it.
 
 import { createHash } from 'node:crypto'
-import { pack } from '../bus/control.ts'
-import type { Gradual } from '../gradual.ts'
-import { mapGradually, sortGradually } from '../gradual.ts'
-import { withoutSecrets } from '../links/parameters.ts'
-import type { Definitions } from './definitions.ts'
-import { definitionKinds } from './definitions.ts'
+import { pack } from '../../../shared/bus/control.ts'
+import type { Definitions } from '../../../shared/definitions/definitions.ts'
+import { definitionKinds } from '../../../shared/definitions/definitions.ts'
+import type { Gradual } from '../../../shared/gradual.ts'
+import { mapGradually, sortGradually } from '../../../shared/gradual.ts'
+import { withoutSecrets } from '../../../shared/links/parameters.ts'
 import { identityOf } from './differences.ts'
 import type { Plan } from './plan.ts'
 import { isLasting } from './prune.ts'

@@ -1,16 +1,22 @@
 // What an import would change, before it does: what is new, what changes, what stays although the file
 // says otherwise, and what is deleted because the file does not have it.
 
-import type { Gradual } from '../gradual.ts'
-import { mapGradually } from '../gradual.ts'
-import { maskSecrets } from '../links/parameters.ts'
-import type { DefinitionKind, DefinitionOf, Definitions } from './definitions.ts'
-import { definitionKinds, noDefinitions } from './definitions.ts'
+import type { DeclaredQueue } from '../../../shared/definitions/declared-topology.ts'
+import type {
+  DefinitionKind,
+  DefinitionOf,
+  Definitions,
+} from '../../../shared/definitions/definitions.ts'
+import { definitionKinds, noDefinitions } from '../../../shared/definitions/definitions.ts'
+import type { ImportStep } from '../../../shared/definitions/import.ts'
+import { declarationSteps, importSteps } from '../../../shared/definitions/import.ts'
+import { labelOf, vhostLabel } from '../../../shared/definitions/labels.ts'
+import type { ReadDefinitions } from '../../../shared/definitions/reader.ts'
+import type { Gradual } from '../../../shared/gradual.ts'
+import { mapGradually } from '../../../shared/gradual.ts'
+import { maskSecrets } from '../../../shared/links/parameters.ts'
 import type { Difference } from './differences.ts'
 import { differencesOf, identityOf } from './differences.ts'
-import type { ImportStep } from './import.ts'
-import { importSteps } from './import.ts'
-import { labelOf, vhostLabel } from './labels.ts'
 import {
   deletionSteps,
   isLasting,
@@ -18,7 +24,6 @@ import {
   superfluousIn,
   withoutUnlistedParts,
 } from './prune.ts'
-import type { ReadDefinitions } from './reader.ts'
 
 /** `conflict`: an exchange or queue stays as it is, since it would have to be deleted to change. */
 export type PlannedAction = 'add' | 'change' | 'conflict' | 'delete'
@@ -38,6 +43,8 @@ export interface Plan {
   readonly unchanged: number
   /** The part of the file that has to be imported. */
   readonly missing: Definitions
+  /** The queues that get the arguments of the file. */
+  readonly altered: readonly DeclaredQueue[]
   /** What the file does not have, and the steps that delete it. */
   readonly superfluous: Definitions
   readonly deletions: readonly ImportStep[]
@@ -48,6 +55,8 @@ export interface Plan {
 export interface PlanOptions {
   /** Whether to delete what the file does not have (see prune.ts). */
   readonly prune: boolean
+  /** Whether queues get the arguments of the file. In RabbitMQ's import, they stay as they are. */
+  readonly altersQueues?: boolean
   /** This user is never deleted: whoever asks for the import has to be able to come back. */
   readonly keepUser: string
 }
@@ -56,11 +65,11 @@ export interface PlanOptions {
 export function* planImport(
   file: ReadDefinitions,
   now: Definitions,
-  { prune, keepUser }: PlanOptions,
+  { altersQueues = false, prune, keepUser }: PlanOptions,
 ): Gradual<Plan> {
   const compared: Comparison<DefinitionKind>[] = []
   const wanted = prune ? withoutUnlistedParts(file, keepUser) : file.definitions
-  for (const kind of definitionKinds) compared.push(yield* compare(kind, now, wanted))
+  for (const kind of definitionKinds) compared.push(yield* compare(kind, now, wanted, altersQueues))
   const superfluous = prune ? yield* superfluousIn(now, file, keepUser) : noDefinitions
   const queueCounts = yield* countQueues(superfluous.vhosts.length === 0 ? noDefinitions : now)
   const lists = compared.map(({ changes }) => changes)
@@ -71,14 +80,20 @@ export function* planImport(
     missing: Object.fromEntries(
       compared.map(({ kind, missing }) => [kind, missing]),
     ) as unknown as Definitions,
+    altered: compared.flatMap(({ altered }) => altered),
     superfluous,
     deletions: yield* mapGradually(deletionSteps(superfluous), (step) => step),
     faults: yield* orphansIn(wanted, superfluous),
   }
 }
 
-export function* stepsOfPlan({ missing, deletions }: Plan): Generator<ImportStep> {
+export function* stepsOfPlan({ missing, altered, deletions }: Plan): Generator<ImportStep> {
   yield* importSteps(missing)
+  // What a lower limit drops has to find its dead-letter exchange and the bindings of that.
+  yield* declarationSteps(
+    'alterDeclared',
+    altered.map((queue) => ({ queue })),
+  )
   yield* deletions
 }
 
@@ -87,12 +102,14 @@ interface Comparison<K extends DefinitionKind> {
   readonly changes: readonly PlannedChange[]
   readonly unchanged: number
   readonly missing: readonly DefinitionOf<K>[]
+  readonly altered: readonly DeclaredQueue[]
 }
 
 function* compare<K extends DefinitionKind>(
   kind: K,
   now: Definitions,
   wanted: Definitions,
+  altersQueues: boolean,
 ): Gradual<Comparison<K>> {
   const current = new Map<string, DefinitionOf<K>>()
   const records: readonly DefinitionOf<K>[] = wanted[kind]
@@ -105,6 +122,7 @@ function* compare<K extends DefinitionKind>(
   }
   const changes: PlannedChange[] = []
   const missing: DefinitionOf<K>[] = []
+  const altered: DeclaredQueue[] = []
   const isUnchangeable = kind === 'exchanges' || kind === 'queues'
   // Of two entries for one thing, that one counts which would hold after importing both.
   const distinct = new Map<string, DefinitionOf<K>>()
@@ -118,12 +136,20 @@ function* compare<K extends DefinitionKind>(
     const there = current.get(identity)
     const differences = there === undefined ? [] : differencesOf(kind, there, record)
     if (there !== undefined && differences.length === 0) continue
-    const stays = there !== undefined && isUnchangeable
+    const isAltered = altersQueues && kind === 'queues' && canBeAltered(differences)
+    const stays = there !== undefined && isUnchangeable && !isAltered
     const action = there === undefined ? 'add' : stays ? 'conflict' : 'change'
     changes.push({ action, what: labelOf(kind, record), differences: differences.map(hidden) })
-    if (!stays) missing.push(record)
+    if (isAltered) altered.push(record as DeclaredQueue)
+    else if (!stays) missing.push(record)
   }
-  return { kind, changes, unchanged: distinct.size - changes.length, missing }
+  return { kind, changes, unchanged: distinct.size - changes.length, missing, altered }
+}
+
+function canBeAltered(differences: readonly Difference[]): boolean {
+  const canChange = ({ field, now, wanted }: Difference): boolean =>
+    field === 'arguments' || (field === 'type' && now !== 'stream' && wanted !== 'stream')
+  return differences.length > 0 && differences.every(canChange)
 }
 
 /** Nobody needs to see passwords or their hashes to know that they change. */

@@ -3,17 +3,21 @@
 // for themselves stays: exchanges and queues that are transient, that delete themselves, or that the broker
 // has named. So does what goes with something else: a vhost takes with it all that is in it, and a queue its bindings.
 
-import type { OperatorCommand } from '../bus/commands.ts'
-import type { Gradual } from '../gradual.ts'
-import { filterGradually, mapGradually } from '../gradual.ts'
-import type { Declaration } from './declared-topology.ts'
-import type { DefinitionKind, DefinitionOf, Definitions } from './definitions.ts'
-import { definitionKinds } from './definitions.ts'
+import type { OperatorCommand } from '../../../shared/bus/commands.ts'
+import type { Declaration } from '../../../shared/definitions/declared-topology.ts'
+import type {
+  DefinitionKind,
+  DefinitionOf,
+  Definitions,
+} from '../../../shared/definitions/definitions.ts'
+import { definitionKinds } from '../../../shared/definitions/definitions.ts'
+import type { ImportStep } from '../../../shared/definitions/import.ts'
+import { declarationSteps } from '../../../shared/definitions/import.ts'
+import { labelOf, referencesOf } from '../../../shared/definitions/labels.ts'
+import type { ReadDefinitions } from '../../../shared/definitions/reader.ts'
+import type { Gradual } from '../../../shared/gradual.ts'
+import { filterGradually, mapGradually } from '../../../shared/gradual.ts'
 import { identityOf } from './differences.ts'
-import type { ImportStep } from './import.ts'
-import { declarationSteps } from './import.ts'
-import { labelOf, referencesOf } from './labels.ts'
-import type { ReadDefinitions } from './reader.ts'
 
 /** What `now` has and the file has not. `keepUser` stays in any case. */
 export function* superfluousIn(

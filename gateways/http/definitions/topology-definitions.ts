@@ -1,27 +1,32 @@
 // What is declared on a node as definitions files have it. They leave out what nobody can declare: the
 // broker's own exchanges, exclusive queues, and bindings to the default exchange.
 
-import type { Gradual } from '../gradual.ts'
-import { mapGradually } from '../gradual.ts'
-import type { QueueTypeName } from '../queue-settings.ts'
-import { passwordFieldsOf } from '../topology/passwords.ts'
 import type {
-  BindingRecord,
-  ExchangeRecord,
-  QueueRecord,
-  UserRecord,
-  VhostRecord,
-} from '../topology/records.ts'
-import type { Topology } from '../topology/topology.ts'
-import type { DeclaredBinding, DeclaredExchange, DeclaredQueue } from './declared-topology.ts'
+  DeclaredBinding,
+  DeclaredExchange,
+  DeclaredQueue,
+} from '../../../shared/definitions/declared-topology.ts'
 import type {
   DeclaredParameter,
   DeclaredPolicy,
   DeclaredUser,
   DeclaredVhost,
   Definitions,
-} from './definitions.ts'
-import { noDefinitions } from './definitions.ts'
+} from '../../../shared/definitions/definitions.ts'
+import { noDefinitions } from '../../../shared/definitions/definitions.ts'
+import type { Gradual } from '../../../shared/gradual.ts'
+import { mapGradually } from '../../../shared/gradual.ts'
+import { outboxName } from '../../../shared/links/migration.ts'
+import type { QueueTypeName } from '../../../shared/queue-settings.ts'
+import { passwordFieldsOf } from '../../../shared/topology/passwords.ts'
+import type {
+  BindingRecord,
+  ExchangeRecord,
+  QueueRecord,
+  UserRecord,
+  VhostRecord,
+} from '../../../shared/topology/records.ts'
+import type { Topology } from '../../../shared/topology/topology.ts'
 
 /** Everything. `defaultType` is the queue type of vhosts that have none of their own. */
 export function* definitionsOfNode(
@@ -69,7 +74,7 @@ function* declaredIn(
   const exchanges = vhosts.flatMap((vhost) => [...vhost.exchanges.values()])
   const queues = vhosts
     .flatMap((vhost) => [...vhost.queues.values()])
-    .filter(({ owner }) => owner === undefined)
+    .filter(({ name, owner }) => owner === undefined && name !== outboxName)
   const bindings = exchanges.flatMap(({ outbound }) => [...outbound.values()]).filter(isLasting)
   return {
     vhosts: vhosts.map((vhost) => vhostDefinition(vhost, defaultType)),

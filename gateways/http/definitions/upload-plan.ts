@@ -1,20 +1,23 @@
 // Compares an uploaded definitions file with what is declared, since only what differs has to be imported,
 // and has the registry try that. A plan and an import begin in this same way.
 
+import { alteredArguments } from '../../../shared/bus/queue-alter.ts'
 import type { Definitions } from '../../../shared/definitions/definitions.ts'
 import { faultsText } from '../../../shared/definitions/faults.ts'
-import type { Plan, PlanOptions } from '../../../shared/definitions/plan.ts'
-import { planImport, stepsOfPlan } from '../../../shared/definitions/plan.ts'
-import { planId } from '../../../shared/definitions/plan-id.ts'
-import { countActions, planText } from '../../../shared/definitions/plan-text.ts'
+import { labelOf } from '../../../shared/definitions/labels.ts'
 import type { ReadDefinitions } from '../../../shared/definitions/reader.ts'
 import { tryImport } from '../../../shared/definitions/trial.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
+import { inTurns } from '../../../shared/turns.ts'
+import { previewAlteration } from '../alteration-preview.ts'
 import type { Api } from '../api.ts'
 import { ApiError, badRequest } from '../api-error.ts'
 import type { Json } from '../lists/list.ts'
-import { inTurns } from '../turns.ts'
 import { declaredOn } from './declared.ts'
+import type { Plan, PlanOptions } from './plan.ts'
+import { planImport, stepsOfPlan } from './plan.ts'
+import { planId } from './plan-id.ts'
+import { countActions, planText } from './plan-text.ts'
 import { sendCommand } from './send-command.ts'
 
 /** What an import would do. */
@@ -55,13 +58,24 @@ export async function checkPlanId({ plan, now }: UploadPlan, id: unknown): Promi
 }
 
 /** A plan as the API answers it; `text` is for people. */
-export async function renderPlan({ plan, now, warnings }: UploadPlan): Promise<Json> {
-  const { changes, unchanged } = plan
+export async function renderPlan(api: Api, { plan, now, warnings }: UploadPlan): Promise<Json> {
+  const { altered, changes, unchanged } = plan
+  const notes: string[] = []
+  let dropped = 0
+  for (const wanted of altered) {
+    const queue = api.topology.vhosts.get(wanted.vhost)?.queues.get(wanted.name)
+    if (queue === undefined) continue
+    const table = alteredArguments(queue.arguments, { ...wanted, replaces: true })
+    const preview = await previewAlteration(api, queue, table)
+    dropped += preview.dropped
+    notes.push(...preview.notes.map((note) => `${labelOf('queues', wanted)}: ${note}`))
+  }
   return {
     id: await inTurns(planId(plan, now)),
     summary: { ...countActions(plan), unchanged },
     changes,
-    warnings,
+    messages_dropped: dropped,
+    warnings: [...notes, ...warnings],
     text: planText(plan),
   }
 }

@@ -1,12 +1,21 @@
 // Definitions files in RabbitMQ's formats: of a whole node, and of one virtual host. The same
 // definitions give the same text, so that files can be compared and kept in version control.
 
-import { mapGradually, sortGradually } from '../gradual.ts'
-import type { JsonObject } from '../message/json-table.ts'
-import { tableToJson } from '../message/json-table.ts'
-import type { DeclaredBinding, DeclaredExchange, DeclaredQueue } from './declared-topology.ts'
-import type { DeclaredPolicy, DeclaredUser, DeclaredVhost, Definitions } from './definitions.ts'
-import { passwordJson } from './password-json.ts'
+import type {
+  DeclaredBinding,
+  DeclaredExchange,
+  DeclaredQueue,
+} from '../../../shared/definitions/declared-topology.ts'
+import type {
+  DeclaredPolicy,
+  DeclaredUser,
+  DeclaredVhost,
+  Definitions,
+} from '../../../shared/definitions/definitions.ts'
+import { passwordJson } from '../../../shared/definitions/password-json.ts'
+import { mapGradually, sortGradually } from '../../../shared/gradual.ts'
+import type { JsonObject } from '../../../shared/message/json-table.ts'
+import { tableToJson } from '../../../shared/message/json-table.ts'
 
 /** What a file says of the broker that writes it. */
 export interface FileOrigin {

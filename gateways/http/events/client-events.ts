@@ -1,6 +1,7 @@
 // What clients open and close, as events with the names of RabbitMQ's event exchange.
 
 import type { ClientChange } from '../../../shared/bus/client-change.ts'
+import { clientEventNames } from '../../../shared/bus/client-change.ts'
 import { tableToJson } from '../arguments.ts'
 import { connectionDetails } from '../clients/connection-json.ts'
 import type { Json } from '../lists/list.ts'
@@ -12,19 +13,10 @@ export interface ClientEvent {
   readonly fields: Json
 }
 
-const names: Readonly<Record<ClientChange['change'], string>> = {
-  connectionOpened: 'connection.created',
-  connectionClosed: 'connection.closed',
-  channelOpened: 'channel.created',
-  channelClosed: 'channel.closed',
-  consumerAdded: 'consumer.created',
-  consumerRemoved: 'consumer.deleted',
-}
-
 export function clientEventOf(change: ClientChange): ClientEvent {
   const { connection, user, vhost } = change
   return {
-    name: names[change.change],
+    name: clientEventNames[change.change],
     user,
     fields: { ...factsOf(change), connection, user, vhost },
   }

@@ -3,8 +3,8 @@
 import { Readable } from 'node:stream'
 import type { Gradual } from '../../../shared/gradual.ts'
 import { filterGradually, finish, mapGradually, sortGradually } from '../../../shared/gradual.ts'
+import { inTurns, textInTurns } from '../../../shared/turns.ts'
 import { ApiError } from '../api-error.ts'
-import { inTurns, textInTurns } from '../turns.ts'
 import type { ListQuery, Page } from './list-query.ts'
 
 export type Json = Readonly<Record<string, unknown>>

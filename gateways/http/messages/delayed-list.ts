@@ -1,6 +1,6 @@
 // Merges the pages of several parts (see DelayPlace) into one list of delayed messages, and says where it goes on.
 
-import type { DelayedMessage, DelayedPage, DelayPlace } from '../../../shared/bus/delay-commands.ts'
+import type { DelayedMessage, DelayPlace, DelayStop } from '../../../shared/bus/delay-commands.ts'
 import { badRequest } from '../api-error.ts'
 
 export interface MergedPage<T> {
@@ -12,7 +12,7 @@ export interface MergedPage<T> {
 /** `after` is where the parts have begun. */
 export function mergeDelayed<T extends DelayedMessage>(
   found: readonly T[],
-  stops: NonNullable<DelayedPage['stops']>,
+  stops: readonly DelayStop[],
   after: readonly DelayPlace[],
   limit: number,
 ): MergedPage<T> {
@@ -22,10 +22,10 @@ export function mergeDelayed<T extends DelayedMessage>(
   const items = sorted.filter(({ dueAt }) => dueAt <= horizon).slice(0, limit)
   const left = sorted.slice(items.length)
   if (left.length === 0 && horizon === Number.POSITIVE_INFINITY) return { items, next: undefined }
-  const unfinished = new Set(left.map(({ place }) => place?.part))
+  const unfinished = new Set(left.map(({ place }) => place.part))
   const reached = [
     ...after,
-    ...items.flatMap(({ place }) => place ?? []),
+    ...items.map(({ place }) => place),
     ...stops.map(({ place }) => place).filter(({ part }) => !unfinished.has(part)),
   ]
   const latest = new Map(reached.map((place) => [place.part, place]))

@@ -1,8 +1,11 @@
 // Publishes one message for a request, and waits until the queues that get it have it safely.
 
 import type { ShardEvent } from '../../../shared/bus/control.ts'
+import { EntryFlag } from '../../../shared/bus/wire.ts'
 import type { ChannelEvents } from '../../bus/bus-channel.ts'
 import { BusChannel } from '../../bus/bus-channel.ts'
+import { incomingInterceptorOf } from '../../bus/incoming-interceptor.ts'
+import type { GatewayHost } from '../../host/protocol.ts'
 import type { ApiUser } from '../access.ts'
 import type { ApiError } from '../api-error.ts'
 import { badRequest, refusedPublish } from '../api-error.ts'
@@ -20,10 +23,11 @@ export async function publishMessage(
   message: OutgoingMessage,
   sizeMax: number,
 ): Promise<boolean> {
-  const head = checkedHead(message, message.body.length, user, {
+  const checked = checkedHead(message, message.body.length, user, {
     bodyBytesMax: sizeMax,
     headBytesMax: session.bus.port.arena.headBytesMax,
   })
+  const head = stamped(checked, session.host)
   let timer: NodeJS.Timeout | undefined
   try {
     return await session.until<boolean>((resolve, reject) => {
@@ -33,6 +37,20 @@ export async function publishMessage(
     })
   } finally {
     clearTimeout(timer)
+  }
+}
+
+function stamped(head: MessageHead, host: GatewayHost): MessageHead {
+  const interceptor = incomingInterceptorOf(host.settings)
+  if (interceptor === undefined) return head
+  const propsAt = head.exchangeAndKeySize + head.extraSize
+  const given = head.bytes.subarray(0, propsAt + head.propsSize)
+  const bytes = interceptor.stampHead(given, propsAt, host.wall())
+  return {
+    ...head,
+    bytes,
+    propsSize: bytes.length - propsAt,
+    flags: head.flags | EntryFlag.headers,
   }
 }
 

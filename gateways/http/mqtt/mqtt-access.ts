@@ -12,11 +12,11 @@ import {
 import type { VhostRecord } from '../../../shared/topology/records.ts'
 import type { Access, Permission } from '../../../shared/topology/rights.ts'
 import { rightsOf } from '../../../shared/topology/rights.ts'
+import { inTurns } from '../../../shared/turns.ts'
 import type { ApiUser } from '../access.ts'
 import type { Api } from '../api.ts'
 import { badRequest } from '../api-error.ts'
 import type { ListQuery } from '../lists/list-query.ts'
-import { inTurns } from '../turns.ts'
 
 /** A directory or a web service is asked about each name by a request of its own. */
 const backendQuestionsMax = 1000

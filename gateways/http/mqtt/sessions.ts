@@ -4,6 +4,7 @@
 import { hash } from 'node:crypto'
 import { sortGradually } from '../../../shared/gradual.ts'
 import type { QueueRecord, VhostRecord } from '../../../shared/topology/records.ts'
+import { inTurns } from '../../../shared/turns.ts'
 import type {
   ConnectionFacts,
   MqttSubscriptionFacts,
@@ -13,7 +14,6 @@ import type { MqttSessions, WillFacts } from '../../host/mqtt-state.ts'
 import type { Api } from '../api.ts'
 import type { FoundClient } from '../clients/client-lists.ts'
 import { isOfMqtt, readSubscriptions } from '../clients/subscriptions.ts'
-import { inTurns } from '../turns.ts'
 import { gather } from './name-lists.ts'
 
 /** Enough to find a session in a list. */

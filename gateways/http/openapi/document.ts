@@ -6,6 +6,7 @@ import { clients } from './chapters/clients.ts'
 import { delays } from './chapters/delays.ts'
 import { exchanges } from './chapters/exchanges.ts'
 import { links } from './chapters/links.ts'
+import { migration } from './chapters/migration.ts'
 import { mqtt } from './chapters/mqtt.ts'
 import { health, node, session } from './chapters/node.ts'
 import { queues } from './chapters/queues.ts'
@@ -25,6 +26,7 @@ export const chapters: readonly Chapter[] = [
   routing,
   delays,
   links,
+  migration,
   tracing,
   clients,
   mqtt,

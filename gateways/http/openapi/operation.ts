@@ -68,6 +68,9 @@ export function lists(summary: string, item: Schema, details: Details = {}): Ope
   return { summary, shared: ['page', 'order', 'columns'], ...details, answers }
 }
 
+/** For a list whose items have counters. */
+export const withHistories: Details = { shared: ['page', 'order', 'columns', 'history'] }
+
 /** Describes an endpoint that always gives the whole list. */
 export function listsAll(summary: string, item: Schema, details: Details = {}): Operation {
   return { summary, shared: ['order', 'columns'], ...details, answers: { 200: listOf(item) } }

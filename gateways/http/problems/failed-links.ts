@@ -13,7 +13,8 @@ const pauseMs = 60_000
 
 export async function findFailedLinks({ api, now }: Watch): Promise<Problem[]> {
   if (!api.topology.hadLinks && api.settings['shovel.static'].length === 0) return []
-  const links = await askLinks(api.host, { links: 'all' })
+  const all = await askLinks(api.host, { links: 'all' })
+  const links = all.filter(({ kind }) => kind !== 'migration')
   const dropping = links.filter(({ fields }) => now - Number(fields['unroutable_at']) < pauseMs)
   const most = worst(
     dropping,

@@ -1,6 +1,6 @@
 // The node may soon be unable to open files and to accept connections.
 
-import { budgetFor } from '../../../shared/descriptor-budget.ts'
+import { budgetFor } from '../../../shared/system/descriptor-budget.ts'
 import { nodeName } from '../node-name.ts'
 import { readNodeStatus } from '../node-status.ts'
 import type { Problem } from './problem.ts'

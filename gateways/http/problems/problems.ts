@@ -1,5 +1,6 @@
 // All that is wrong now. It is looked for when somebody asks, and not again for the next few seconds.
 
+import { outboxName } from '../../../shared/links/migration.ts'
 import type { Api } from '../api.ts'
 import { nodeName } from '../node-name.ts'
 import { findAlarms } from './alarms.ts'
@@ -14,6 +15,7 @@ import { findFillingDisk } from './disk-space.ts'
 import { findDroppedDeadLetters, findDroppedDelayedMessages } from './dropped-messages.ts'
 import { findEndlessRedeliveries } from './endless-redeliveries.ts'
 import { findFailedLinks } from './failed-links.ts'
+import { findFailingMigration } from './failing-migration.ts'
 import { findFullQueues } from './full-queues.ts'
 import { findGrowingQueues } from './growing-queues.ts'
 import { findHeldPublishers } from './held-publishers.ts'
@@ -40,6 +42,7 @@ const kinds: readonly ProblemKind[] = [
   findOpenFiles,
   findRefusingLimits,
   findFailedLinks,
+  findFailingMigration,
   findUnknownUpstreams,
   findThrottledLogins,
   findDroppedDeadLetters,
@@ -109,7 +112,7 @@ export class Problems {
     })
     const lists = await Promise.all(kinds.map((find) => Promise.race([this.findKind(find), late])))
     clearTimeout(timer)
-    const found = lists.flatMap((list) => list ?? [])
+    const found = lists.flatMap((list) => list ?? []).filter((problem) => !isAboutOutbox(problem))
     if (lists.includes(undefined)) found.unshift(unresponsive(since))
     const rank = ({ severity }: Problem): number => severities.indexOf(severity)
     return found.sort((one, other) => rank(one) - rank(other))
@@ -127,6 +130,11 @@ export class Problems {
       return []
     }
   }
+}
+
+/** Messages wait there on purpose, or for a reason that is a problem of its own. */
+function isAboutOutbox({ object }: Problem): boolean {
+  return object.type === 'queue' && object.name === outboxName
 }
 
 function unresponsive(since: number): Problem {

@@ -62,10 +62,8 @@ function isGrowing({ api: { statistics }, now }: Watch, backlog: BackloggedQueue
 }
 
 function standsStill(backlog: BackloggedQueue, now: number): boolean {
-  const { longestMs, queue, since, unacknowledged } = backlog
-  if (now - since < Math.max(patienceMs, patienceFactor * longestMs)) return false
-  // The messages that wait may be those that are to be delivered again later.
-  return unacknowledged > 0 || queue.settings.delayedRetry === undefined
+  const { longestMs, since } = backlog
+  return now - since >= Math.max(patienceMs, patienceFactor * longestMs)
 }
 
 function queueProblem(backlog: BackloggedQueue, now: number): Problem {

@@ -1,5 +1,6 @@
 // Policies ask for federation from an upstream that is not defined, so no link brings their messages.
 
+import { isMigrating } from '../../../shared/links/migration.ts'
 import { membersOf } from '../../../shared/links/upstream.ts'
 import type { Policy } from '../../../shared/topology/policies.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
@@ -13,6 +14,8 @@ const firstSeen = new WeakMap<Policy, number>()
 export function findUnknownUpstreams({ api, now }: Watch): readonly Problem[] {
   const problems: Problem[] = []
   for (const vhost of api.topology.vhosts.values()) {
+    // Its upstreams are still on the old broker.
+    if (isMigrating(api.topology.globalParameters, vhost.name)) continue
     for (const policy of vhost.policies.list()) {
       const missing = missingFor(policy, vhost)
       if (missing === undefined) firstSeen.delete(policy)

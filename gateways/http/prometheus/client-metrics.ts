@@ -1,9 +1,10 @@
 // What single connections and channels have, with RabbitMQ's names after `rabbitmq_`.
 
+import { ExchangeColumn, QueueColumn } from '../../../shared/statistics/columns.ts'
 import type { ChannelFacts, ConnectionFacts } from '../../host/client-facts.ts'
 import type { MemoryParts } from '../node-memory.ts'
 import type { MetricHead } from './exposition.ts'
-import type { Families } from './metrics.ts'
+import type { CounterMetric, Families } from './metrics.ts'
 
 /** A number of each connection, or of each channel. */
 export interface ClientMetric<T> extends MetricHead {
@@ -118,17 +119,49 @@ export const channelFamilies: Families<ClientMetric<ChannelFacts>> = {
   ],
 }
 
+/**
+ * What `/metrics` has for all channels together. It is read from the counters of queues and exchanges, so
+ * no gateway is asked, and a channel that closes takes nothing away.
+ */
+export const channelSums: Readonly<Record<'exchanges' | 'queues', readonly CounterMetric[]>> = {
+  exchanges: sumsOf({
+    channel_messages_published_total: ExchangeColumn.published,
+    channel_messages_confirmed_total: ExchangeColumn.confirmed,
+    channel_messages_unroutable_returned_total: ExchangeColumn.returned,
+  }),
+  queues: sumsOf({
+    channel_consumers: QueueColumn.consumers,
+    channel_messages_unacked: QueueColumn.unacknowledged,
+    channel_get_ack_total: QueueColumn.got,
+    channel_get_total: QueueColumn.gotNoAck,
+    channel_get_empty_total: QueueColumn.gotEmpty,
+    channel_messages_delivered_ack_total: QueueColumn.delivered,
+    channel_messages_delivered_total: QueueColumn.deliveredNoAck,
+    channel_messages_redelivered_total: QueueColumn.redelivered,
+    channel_messages_acked_total: QueueColumn.acknowledged,
+  }),
+}
+
 /** Only in `/metrics/memory-breakdown`. */
 export const memoryMetrics: readonly MemoryMetric[] = [
-  memory('binary', 'Memory for messages that is in use'),
-  memory('mgmt_db', 'Heap of the thread that answers the HTTP API'),
-  memory('other_system', 'Everything else'),
+  memory('binary', 'binary_heap', 'Memory for messages that is in use'),
+  memory('mgmt_db', 'management_stats_db', 'Heap of the thread that answers the HTTP API'),
+  memory('other_system', 'other_system', 'Everything else'),
 ]
 
 function metric<T>(name: string, help: string, read: (facts: T) => number): ClientMetric<T> {
   return { name, type: name.endsWith('_total') ? 'counter' : 'gauge', help, read }
 }
 
-function memory(part: keyof MemoryParts, help: string): MemoryMetric {
-  return { name: `memory_${part}_bytes`, type: 'gauge', help, part }
+function sumsOf(columns: Readonly<Record<string, number>>): CounterMetric[] {
+  return Object.values(channelFamilies)
+    .flat()
+    .flatMap(({ help, name, type }) => {
+      const column = columns[name]
+      return column === undefined ? [] : [{ help, name, type, columns: [column] }]
+    })
+}
+
+function memory(part: keyof MemoryParts, name: string, help: string): MemoryMetric {
+  return { name: `memory_${name}_bytes`, type: 'gauge', help, part }
 }

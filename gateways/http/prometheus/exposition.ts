@@ -4,7 +4,7 @@
 /** What Prometheus is told of a metric before its values. */
 export interface MetricHead {
   readonly name: string
-  readonly type: 'counter' | 'gauge' | 'histogram' | 'untyped'
+  readonly type: 'counter' | 'gauge' | 'histogram'
   readonly help: string
 }
 

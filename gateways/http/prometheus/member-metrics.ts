@@ -1,4 +1,4 @@
-// The metrics about the nodes of a cluster. core/cluster/README.md lists them for operators.
+// The metrics about the nodes of a cluster. docs/operate/cluster-operations.md lists them.
 
 import type { ClusterMember } from '../../../shared/cluster.ts'
 import type { MetricHead } from './exposition.ts'

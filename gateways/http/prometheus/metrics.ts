@@ -20,6 +20,8 @@ export type Families<T> = Readonly<Record<string, readonly T[]>>
 /** Adds up columns of counters (shared/statistics/columns.ts). */
 export interface CounterMetric extends MetricHead {
   readonly columns: readonly number[]
+  /** The column of ProtocolColumn that counts the same for the stream protocol, which passes by the queues. */
+  readonly streamColumn?: number
 }
 
 /** What only a single queue has: it cannot be added up. */
@@ -48,16 +50,24 @@ const ofExchange = ExchangeColumn
 const ofProtocol = ProtocolColumn
 const ofNode = NodeColumn
 const droppedDeadLetters = 'Dead letters that reached no queue, or that one has refused'
+const queueConsumers = sum('queue_consumers', 'Consumers of the queue', ofQueue.consumers)
 
 /** What each queue has. */
 export const queueFamilies: Families<CounterMetric> = {
   queue_coarse_metrics: [
     sum('queue_messages_ready', 'Messages that wait for a consumer', ofQueue.ready),
     sum('queue_messages_unacked', 'Messages delivered, not yet settled', ofQueue.unacknowledged),
-    sum('queue_messages', 'Messages, ready or unsettled', ofQueue.ready, ofQueue.unacknowledged),
+    sum(
+      'queue_messages',
+      'Messages, ready, unsettled or delayed',
+      ofQueue.ready,
+      ofQueue.unacknowledged,
+      ofQueue.delayed,
+    ),
   ],
+  queue_consumer_count: [queueConsumers],
   queue_metrics: [
-    sum('queue_consumers', 'Consumers of the queue', ofQueue.consumers),
+    queueConsumers,
     sum('queue_messages_ready_bytes', 'Size of the bodies that wait', ofQueue.readyBytes),
     sum(
       'queue_messages_unacked_bytes',
@@ -116,6 +126,18 @@ export const singleQueueFamilies: Families<QueueMetric> = {
   ],
 }
 
+const queueInfo: MetricHead = {
+  name: 'queue_info',
+  type: 'gauge',
+  help: '1 for each queue, with the labels queue_type and membership',
+}
+
+export const queueInfoFamilies: Families<MetricHead> = {
+  queue_coarse_metrics: [queueInfo],
+  queue_consumer_count: [queueInfo],
+  queue_metrics: [queueInfo],
+}
+
 /** What each exchange has. */
 export const exchangeFamilies: Families<CounterMetric> = {
   exchange_metrics: [
@@ -144,6 +166,14 @@ export const exchangeFamilies: Families<CounterMetric> = {
       'exchange_messages_delayed_dropped_total',
       'Delayed messages that had no route when they were due, or were refused for good',
       ofExchange.droppedWhenDue,
+    ),
+  ],
+  // No channel learns that a message was dropped, but alerts ask for this name.
+  channel_exchange_metrics: [
+    sum(
+      'channel_messages_unroutable_dropped_total',
+      'Messages that no queue wanted and that were not mandatory',
+      ofExchange.dropped,
     ),
   ],
 }
@@ -215,14 +245,21 @@ export const queueLatencyFamilies: Families<LatencyMetric> = {
 
 /** What happens in queues, with the label `queue_type`. */
 export const queueTypeMetrics: readonly CounterMetric[] = [
-  sum(
-    'global_messages_delivered_total',
-    'Messages sent to clients, asked for singly or not',
-    ofQueue.delivered,
-    ofQueue.deliveredNoAck,
-    ofQueue.got,
-    ofQueue.gotNoAck,
-  ),
+  {
+    ...sum('global_consumers', 'Consumers', ofQueue.consumers),
+    streamColumn: ofProtocol.subscriptions,
+  },
+  {
+    ...sum(
+      'global_messages_delivered_total',
+      'Messages sent to clients, asked for singly or not',
+      ofQueue.delivered,
+      ofQueue.deliveredNoAck,
+      ofQueue.got,
+      ofQueue.gotNoAck,
+    ),
+    streamColumn: ofProtocol.delivered,
+  },
   sum(
     'global_messages_delivered_consume_manual_ack_total',
     'Messages sent to consumers that acknowledge',
@@ -268,6 +305,7 @@ export const deathMetrics: readonly CounterMetric[] = [
 /** What the node has done since its start. */
 export const churnFamilies: Families<CounterMetric> = {
   auth_attempt_metrics: [
+    sum('auth_attempts_total', 'Logins', ofNode.loginsSucceeded, ofNode.loginsFailed),
     sum('auth_attempts_succeeded_total', 'Logins that succeeded', ofNode.loginsSucceeded),
     sum('auth_attempts_failed_total', 'Logins that were refused', ofNode.loginsFailed),
     sum(
@@ -330,7 +368,6 @@ export const nodeFamilies: Families<NodeMetric> = {
       return count
     }),
     node('consumers', 'Consumers', (_status, { statistics }) => statistics.consumerCount()),
-    node('global_consumers', 'Consumers', (_status, { statistics }) => statistics.consumerCount()),
     node(
       'connections',
       'Open connections',

@@ -2,13 +2,15 @@
 
 import type { IncomingMessage } from 'node:http'
 import type { Config } from '../../../shared/config/schema.ts'
-import { mapGradually } from '../../../shared/gradual.ts'
+import { filterGradually, mapGradually } from '../../../shared/gradual.ts'
 import { clientProtocols } from '../../../shared/statistics/client-protocols.ts'
 import { bodySizes, ProtocolColumn } from '../../../shared/statistics/columns.ts'
 import type { Latency } from '../../../shared/statistics/latency.ts'
 import { latencyBounds } from '../../../shared/statistics/latency.ts'
 import { queueKinds } from '../../../shared/statistics/queue-kinds.ts'
-import type { VhostRecord } from '../../../shared/topology/records.ts'
+import { clusterIdParameter } from '../../../shared/topology/cluster-id.ts'
+import type { QueueRecord, VhostRecord } from '../../../shared/topology/records.ts'
+import { inTurns, nextTurn } from '../../../shared/turns.ts'
 import { warrenVersion } from '../../../shared/version.ts'
 import type { Api } from '../api.ts'
 import { channelName } from '../clients/connection-json.ts'
@@ -19,9 +21,13 @@ import { readMemoryParts } from '../node-memory.ts'
 import type { NodeStatus } from '../node-status.ts'
 import { problemsOf, severities } from '../problems/problems.ts'
 import type { CounterValues } from '../statistics/message-stats.ts'
-import { inTurns, nextTurn } from '../turns.ts'
 import type { ClientMetric } from './client-metrics.ts'
-import { channelFamilies, connectionFamilies, memoryMetrics } from './client-metrics.ts'
+import {
+  channelFamilies,
+  channelSums,
+  connectionFamilies,
+  memoryMetrics,
+} from './client-metrics.ts'
 import type { MetricHead } from './exposition.ts'
 import { Exposition, seriesOf } from './exposition.ts'
 import { countByState, linkMetrics } from './link-metrics.ts'
@@ -38,11 +44,13 @@ import {
   problemMetric,
   protocolMetrics,
   queueFamilies,
+  queueInfoFamilies,
   queueLatencyFamilies,
   queueTypeMetrics,
   singleQueueFamilies,
   vhostStatus,
 } from './metrics.ts'
+import { lagFamilies, streamErrorMetrics } from './stream-metrics.ts'
 
 export type Endpoint = 'aggregated' | 'per-object' | 'detailed' | 'memory-breakdown'
 
@@ -73,6 +81,8 @@ const sizeSeries = clientProtocols.map((protocol) => ({
   count: seriesOf({ protocol }, '_count'),
 }))
 const queueTypes = ['classic', 'quorum', 'stream'] as const
+const streamProtocol = clientProtocols.indexOf('stream')
+const streamSeries = seriesOf({ protocol: 'stream', queue_type: 'rabbit_stream_queue' })
 const clusterPrefix = 'rabbitmq_cluster_'
 
 export class Report {
@@ -81,8 +91,10 @@ export class Report {
   private readonly endpoint: Endpoint
   /** What the names of most metrics begin with. */
   private readonly prefix: string
+  private readonly isWantedQueue: (name: string) => boolean
 
-  constructor(api: Api, endpoint: Endpoint) {
+  constructor(api: Api, endpoint: Endpoint, isWantedQueue = (_name: string): boolean => true) {
+    this.isWantedQueue = isWantedQueue
     this.api = api
     this.text = new Exposition()
     this.endpoint = endpoint
@@ -100,6 +112,8 @@ export class Report {
     const exchanges = { series: noLabels, counters: statistics.allExchanges() }
     this.writeCounters(pick(queueFamilies, undefined), () => [queues])
     this.writeCounters(pick(exchangeFamilies, undefined), () => [exchanges])
+    this.writeCounters(channelSums.queues, () => [queues])
+    this.writeCounters(channelSums.exchanges, () => [exchanges])
   }
 
   /** What each queue and exchange has counted. Others are served while it is written. */
@@ -108,7 +122,7 @@ export class Report {
     const counted = pick(queueFamilies, families)
     const single = pick(singleQueueFamilies, families)
     if (counted.length + single.length > 0) {
-      const all = vhosts.flatMap((vhost) => catalog.inOrder(vhost.queues))
+      const all = await this.queuesIn(vhosts)
       const queues = await inTurns(
         mapGradually(all, (queue) => ({
           series: seriesOf({ vhost: queue.vhost.name, queue: queue.name }),
@@ -123,6 +137,10 @@ export class Report {
         this.writeValues([metric], queues)
         await nextTurn()
       }
+      for (const metric of pick(queueInfoFamilies, families)) {
+        this.begin(metric)
+        await inTurns(mapGradually(all, (queue) => this.text.sample(infoOf(queue), 1)))
+      }
     }
     const ofExchanges = pick(exchangeFamilies, families)
     if (ofExchanges.length === 0) return
@@ -136,6 +154,31 @@ export class Report {
     for (const metric of ofExchanges) {
       this.writeCounters([metric], () => exchanges)
       await nextTurn()
+    }
+  }
+
+  private queuesIn(vhosts: readonly VhostRecord[]): Promise<readonly QueueRecord[]> {
+    const all = vhosts.flatMap((vhost) => this.api.catalog.inOrder(vhost.queues))
+    return inTurns(filterGradually(all, ({ name }) => this.isWantedQueue(name)))
+  }
+
+  /** How far the consumers of the stream protocol lag. The gateways are asked only if there are some. */
+  async writeLags(vhosts: readonly VhostRecord[], families: FamilyFilter): Promise<void> {
+    const { clients, statistics } = this.api
+    const count = statistics.protocolCounters(streamProtocol).value(ProtocolColumn.subscriptions)
+    const names = new Set(vhosts.map(({ name }) => name))
+    const isSum = this.endpoint === 'aggregated'
+    for (const metric of pick(lagFamilies, families)) {
+      const lags = new Map(isSum ? [[noLabels, 0]] : [])
+      for (const { lag, stream, vhost } of count > 0
+        ? await clients.read('subscription', {})
+        : []) {
+        if (!names.has(vhost) || !this.isWantedQueue(stream)) continue
+        const series = isSum ? noLabels : seriesOf({ vhost, queue: stream })
+        lags.set(series, Math.max(lag, lags.get(series) ?? 0))
+      }
+      this.begin(metric)
+      for (const [series, lag] of lags) this.text.sample(series, lag)
     }
   }
 
@@ -229,18 +272,22 @@ export class Report {
       series: seriesOf({ queue_type: `rabbit_${type}_queue`, dead_letter_strategy: deadLetters }),
       counters: statistics.kindCounters(index),
     }))
-    this.writeCounters(queueTypeMetrics, () =>
-      queueTypes.map((type) => {
-        const ofType = kinds.filter((kind) => kind.type === type)
-        return {
-          series: seriesOf({ queue_type: `rabbit_${type}_queue` }),
-          counters: {
-            value: (column) =>
-              ofType.reduce((sum, { counters }) => sum + counters.value(column), 0),
-          },
-        }
-      }),
-    )
+    const types = queueTypes.map((type): Counted => {
+      const ofType = kinds.filter((kind) => kind.type === type)
+      return {
+        series: seriesOf({ queue_type: `rabbit_${type}_queue` }),
+        counters: {
+          value: (column) => ofType.reduce((sum, { counters }) => sum + counters.value(column), 0),
+        },
+      }
+    })
+    const ofStreams = protocols[streamProtocol] as Counted
+    for (const metric of queueTypeMetrics) {
+      this.writeCounters([metric], () => types)
+      if (metric.streamColumn !== undefined)
+        this.text.sample(streamSeries, ofStreams.counters.value(metric.streamColumn))
+    }
+    this.writeCounters(streamErrorMetrics, () => [ofStreams])
     this.writeCounters(deathMetrics, () => kinds.filter(({ type }) => type !== 'stream'))
   }
 
@@ -274,7 +321,8 @@ export class Report {
       for (const vhost of vhosts) {
         for (const { id, name, shard } of catalog.inOrder(vhost.queues)) {
           const found = byShard[shard]?.get(id)
-          if (found !== undefined) this.writeLatency({ vhost: vhost.name, queue: name }, found)
+          if (found !== undefined && this.isWantedQueue(name))
+            this.writeLatency({ vhost: vhost.name, queue: name }, found)
         }
       }
     }
@@ -313,12 +361,12 @@ export class Report {
     }
   }
 
-  /** The nodes of a cluster; nothing on a single node. */
+  /** The nodes of a cluster. A single node only tells that it misses nobody. */
   writeMembers(): void {
     const { members } = this.api.host
-    if (members.length === 0) return
     this.begin(unreachableMetric, 'rabbitmq_')
     this.text.sample(seriesOf({}), members.filter(({ role }) => role === 'down').length)
+    if (members.length === 0) return
     for (const metric of memberMetrics) {
       this.begin(metric, '')
       for (const member of members) {
@@ -341,13 +389,16 @@ export class Report {
     this.writeInfo('identity_info', 'Names of the node and its cluster', {
       rabbitmq_node: asked?.name ?? config.cluster_name,
       rabbitmq_cluster: clusterNameOf(this.api),
+      rabbitmq_cluster_permanent_id: String(
+        this.api.topology.globalParameters.get(clusterIdParameter) ?? '',
+      ),
       rabbitmq_endpoint: this.endpoint,
     })
   }
 
   /** A metric whose labels are what it tells. */
   private writeInfo(name: string, help: string, labels: Readonly<Record<string, string>>): void {
-    this.begin({ name, type: 'untyped', help }, 'rabbitmq_')
+    this.begin({ name, type: 'gauge', help }, 'rabbitmq_')
     this.text.sample(seriesOf(labels), 1)
   }
 
@@ -382,7 +433,14 @@ function addUp({ columns }: CounterMetric, counters: CounterValues): number {
   return value
 }
 
+/** The node that reports a queue speaks for its leader. */
+function infoOf({ name, type, vhost }: QueueRecord): string {
+  const labels = { vhost: vhost.name, queue: name, queue_type: `rabbit_${type}_queue` }
+  return seriesOf({ ...labels, membership: 'leader' })
+}
+
+/** A metric that is in several of the families comes once. */
 function pick<T>(families: Families<T>, wanted: FamilyFilter): readonly T[] {
-  if (wanted === undefined) return Object.values(families).flat()
-  return [...wanted].flatMap((family) => families[family] ?? [])
+  const picked = Object.entries(families).filter(([name]) => wanted?.has(name) ?? true)
+  return [...new Set(picked.flatMap(([, metrics]) => metrics))]
 }

@@ -5,10 +5,12 @@ import { constants, gzip } from 'node:zlib'
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import fastify from 'fastify'
 import type { Config } from '../../../shared/config/schema.ts'
+import { compileSearchPattern } from '../../../shared/topology/name-matcher.ts'
 import { checkAccess } from '../access.ts'
 import { limitAnonymousRequests } from '../anonymous-requests.ts'
 import type { Api } from '../api.ts'
 import { queryOf } from '../api.ts'
+import { badRequest } from '../api-error.ts'
 import { authenticate } from '../authentication.ts'
 import { askedMember } from '../cluster.ts'
 import { noSchemas } from '../no-schemas.ts'
@@ -71,7 +73,7 @@ async function answer(
 }
 
 async function reportFor(api: Api, endpoint: Endpoint, request: FastifyRequest): Promise<Buffer> {
-  const report = new Report(api, endpoint)
+  const report = new Report(api, endpoint, endpoint === 'detailed' ? queueTest(request) : undefined)
   report.writeMembers()
   const asked = askedMember(api.host, request.raw)
   // The leader has all queues. If each node reported them, sums over the nodes would count them several times.
@@ -92,6 +94,7 @@ async function reportFor(api: Api, endpoint: Endpoint, request: FastifyRequest):
     report.writeNode(status, families)
     await report.writeObjects(wanted, families)
     report.writeQueueLatencies(wanted, families)
+    await report.writeLags(wanted, families)
     report.writeDeclared(wanted, families)
     await report.writeClients(wanted, families)
   } else if (endpoint === 'memory-breakdown') report.writeMemory()
@@ -101,6 +104,7 @@ async function reportFor(api: Api, endpoint: Endpoint, request: FastifyRequest):
     report.writeLatencies()
     await report.writeProblems()
     await report.writeLinks()
+    await report.writeLags(vhosts, undefined)
     if (endpoint === 'aggregated') report.writeSums()
     else {
       await report.writeObjects(vhosts, undefined)
@@ -118,6 +122,15 @@ function processFamiliesFor(endpoint: Endpoint, request: FastifyRequest): Readon
   if (endpoint === 'memory-breakdown') return new Set()
   const wanted = valuesOf(queryOf(request)['family'])
   return new Set(processFamilies.filter((name) => endpoint !== 'detailed' || wanted.has(name)))
+}
+
+function queueTest(request: FastifyRequest): ((name: string) => boolean) | undefined {
+  const { queue = '' } = queryOf(request)
+  if (typeof queue !== 'string') throw badRequest('the parameter queue can be given only once')
+  if (queue === '') return undefined
+  const matcher = compileSearchPattern(queue)
+  if ('test' in matcher) return (name) => matcher.test(name)
+  throw badRequest(`the parameter queue is no pattern: ${matcher.problem}`)
 }
 
 /** The values of a parameter that may be there many times. */

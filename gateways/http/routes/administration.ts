@@ -9,6 +9,7 @@ import { addLimitUseRoutes } from './limit-use.ts'
 import { addUserLimitRoutes, addVhostLimitRoutes } from './limits.ts'
 import { addLoginAttemptRoutes } from './login-attempts.ts'
 import { addNodeRoutes } from './node.ts'
+import { addNodeSettingRoutes } from './node-settings.ts'
 import { addParameterRoutes } from './parameters.ts'
 import { addPermissionRoutes, addTopicPermissionRoutes } from './permissions.ts'
 import { addPolicyRoutes } from './policies.ts'
@@ -19,6 +20,7 @@ import { addTlsRoutes } from './tls.ts'
 export function addAdministrationRoutes(server: FastifyInstance, api: Api): void {
   addSessionRoutes(server, api)
   addNodeRoutes(server, api)
+  addNodeSettingRoutes(server, api)
   addTlsRoutes(server, api)
   addHealthRoutes(server, api)
   addFeatureRoutes(server, api)

@@ -6,11 +6,11 @@ import { setTimeout } from 'node:timers/promises'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { Config } from '../../../shared/config/schema.ts'
 import type { Definitions } from '../../../shared/definitions/definitions.ts'
-import type { FileOrigin } from '../../../shared/definitions/writer.ts'
-import { writeNodeDefinitions, writeVhostDefinitions } from '../../../shared/definitions/writer.ts'
 import { withoutSecrets } from '../../../shared/links/parameters.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
-import { clientAddressOf } from '../../host/request-source.ts'
+import { systemExchanges } from '../../../shared/topology/system-exchanges.ts'
+import { inTurns, textInTurns } from '../../../shared/turns.ts'
+import { clientAddressOf } from '../../host/http/request-source.ts'
 import type { Api } from '../api.ts'
 import { answerDone, paramsOf, queryOf } from '../api.ts'
 import type { ApiError } from '../api-error.ts'
@@ -24,7 +24,8 @@ import { Imports } from '../definitions/imports.ts'
 import { checkNoLockout } from '../definitions/lockout.ts'
 import type { UploadPlan } from '../definitions/upload-plan.ts'
 import { checkPlanId, planUpload, renderPlan } from '../definitions/upload-plan.ts'
-import { inTurns, textInTurns } from '../turns.ts'
+import type { FileOrigin } from '../definitions/writer.ts'
+import { writeNodeDefinitions, writeVhostDefinitions } from '../definitions/writer.ts'
 
 interface PlannedUpload {
   readonly planned: UploadPlan
@@ -42,7 +43,7 @@ const fileName = /^[\w!#$%&'*+.^`|~-]+$/
 export function addDefinitionRoutes(server: FastifyInstance, api: Api): void {
   const administrator = { config: { access: 'administrator' } } as const
   const exportTo = exportHandler(api)
-  const reader = new FileReader()
+  const reader = new FileReader(systemExchanges(api.settings))
   const imports = new Imports(api)
   server.addHook('onClose', async () => {
     imports.close()
@@ -50,24 +51,30 @@ export function addDefinitionRoutes(server: FastifyInstance, api: Api): void {
   })
   addImportRoutes(server, imports)
 
-  const plan = async (request: FastifyRequest): Promise<PlannedUpload> => {
+  const plan = async (request: FastifyRequest, altersQueues: boolean): Promise<PlannedUpload> => {
     const vhost = vhostOf(api, request, notFound)
     const { file, redirect } = await reader.read(request, vhost?.name)
     const prune = queryOf(request)['prune'] === 'true'
-    const planned = await planUpload(api, file, vhost, { prune, keepUser: request.user.name })
+    const planned = await planUpload(api, file, vhost, {
+      altersQueues,
+      prune,
+      keepUser: request.user.name,
+    })
     const guard = administratorGuardOf(api, request).keepsAdministrator
     if (guard !== undefined) checkNoLockout(api, planned.plan, guard)
     return { planned, redirect, vhost: vhost?.name }
   }
 
   const answerPlan = async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> =>
-    reply.send(await renderPlan((await plan(request)).planned))
+    reply.send(await renderPlan(api, (await plan(request, true)).planned))
 
   const importFrom = async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> => {
     const query = queryOf(request)
     if (query['plan'] === 'true') return answerPlan(request, reply)
-    const { planned, redirect, vhost } = await plan(request)
-    if (query['plan_id'] !== undefined) await checkPlanId(planned, query['plan_id'])
+    // RabbitMQ's import changes no queue, so only one does that names a plan in which it was shown.
+    const hasPlan = query['plan_id'] !== undefined
+    const { planned, redirect, vhost } = await plan(request, hasPlan)
+    if (hasPlan) await checkPlanId(planned, query['plan_id'])
     const started = imports.start({
       plan: planned,
       user: request.user.name,

@@ -80,15 +80,13 @@ export function addDelayedMessageRoutes(server: FastifyInstance, api: Api): void
   })
   server.post(`${path}/:id/deliver`, management, async (request, reply) => {
     const message = await messageOf(request)
-    const { done, result } = await api.command<'deliverDelayed'>({
+    const { result } = await api.command<'deliverDelayed'>({
       op: 'deliverDelayed',
       ...message,
     })
-    if (done === 0) throw gone()
-    if (result?.outcome === 'delivered') return answerDone(reply)
-    // A shard of an earlier version does not tell the result.
-    if (result === undefined || result.outcome === 'pending')
-      return reply.code(202).send({ reason: reasons.pending })
+    if (result === undefined) throw gone()
+    if (result.outcome === 'delivered') return answerDone(reply)
+    if (result.outcome === 'pending') return reply.code(202).send({ reason: reasons.pending })
     throw new ApiError(409, result.outcome, reasonOf(result))
   })
 }
@@ -153,7 +151,7 @@ async function listQueryOf(
 
 function listToJson(pages: readonly HeldPage[], { isBase64, options }: ListQuery): Json {
   const found = pages.flatMap(({ holder, items }) => items.map((item) => ({ ...item, holder })))
-  const stops = pages.flatMap((page) => page.stops ?? [])
+  const stops = pages.flatMap((page) => page.stops)
   const { items, next } = mergeDelayed(found, stops, options.after, options.limit)
   return { items: items.map((item) => messageToJson(item, item.holder, isBase64)), next }
 }

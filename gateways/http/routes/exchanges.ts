@@ -13,21 +13,23 @@ import {
   listOfBindings,
 } from '../bindings/binding-list.ts'
 import { booleanOf, shortTextOf } from '../body-fields.ts'
-import { markCondition, markOf } from '../declared-marks.ts'
+import { declaredMarkOf, markCondition } from '../declared-marks.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
-import { readSpans } from '../statistics/spans.ts'
+import { readListSpans, readSpans } from '../statistics/spans.ts'
 import type { Spans } from '../statistics/statistics.ts'
 
 const management = { config: { access: 'management' } } as const
 
 export function addExchangeRoutes(server: FastifyInstance, api: Api): void {
-  const list = async (request: FastifyRequest): Promise<unknown> =>
-    listFor(request, {
+  const list = async (request: FastifyRequest): Promise<unknown> => {
+    const spans = readListSpans(queryOf(request))
+    return listFor(request, {
       items: api.listOfOpen(request, ({ exchanges }) => api.catalog.inOrder(exchanges)),
       nameOf: ({ name }) => name,
-      render: (exchange) => renderExchange(api, exchange),
+      render: (exchange) => renderExchange(api, exchange, spans),
     })
+  }
   server.get('/api/exchanges', management, list)
   server.get('/api/exchanges/:vhost', management, list)
 
@@ -36,7 +38,7 @@ export function addExchangeRoutes(server: FastifyInstance, api: Api): void {
     return reply.send(
       objectFor(request, {
         ...renderExchange(api, exchange, readSpans(queryOf(request))),
-        mark: markOf(exchange),
+        mark: declaredMarkOf(exchange),
         permissions: await api.permissionsFor(request, 'exchange', exchange),
       }),
     )
@@ -119,7 +121,7 @@ export function exchangeNameIn(part: string): string {
   return part === 'amq.default' ? '' : part
 }
 
-function renderExchange(api: Api, exchange: ExchangeRecord, spans: Spans = {}): Json {
+function renderExchange(api: Api, exchange: ExchangeRecord, spans: Spans): Json {
   const { autoDelete, durable, internal, name, policy, type, vhost } = exchange
   return {
     name,

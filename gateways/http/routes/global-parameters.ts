@@ -2,14 +2,15 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { lastImportParameter } from '../../../shared/definitions/last-import.ts'
+import { migrationParameter } from '../../../shared/links/migration.ts'
+import { clusterIdParameter } from '../../../shared/topology/cluster-id.ts'
 import { checkAccess, hasAccess } from '../access.ts'
 import type { Api } from '../api.ts'
 import { answerDone, answerPut, bodyOf, listFor, paramsOf } from '../api.ts'
-import { notFound } from '../api-error.ts'
+import { badRequest, notFound } from '../api-error.ts'
 import { requireFields } from '../body-fields.ts'
-import { clusterNameParameter } from '../cluster-name.ts'
+import { clusterNameParameter, clusterTagsOf, clusterTagsParameter } from '../cluster-name.ts'
 import { expectationOf } from '../conditions.ts'
-import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
 
@@ -23,22 +24,21 @@ const writtenByAdministrators = [
   ...readByAdministrators,
   clusterNameParameter,
   lastImportParameter,
-  'cluster_tags',
+  clusterTagsParameter,
   'imported_definition_hash_value',
-  'internal_cluster_id',
+  clusterIdParameter,
 ]
 
 export function addGlobalParameterRoutes(server: FastifyInstance, api: Api): void {
-  const find = (name: string): Json | undefined => {
-    const value = api.topology.globalParameters.get(name)
-    return value === undefined ? undefined : { name, value }
+  // RabbitMQ shows the tags of the configuration as a parameter.
+  const all = (): Map<string, unknown> => {
+    const shown = [...api.topology.globalParameters].filter(([name]) => name !== migrationParameter)
+    return new Map([[clusterTagsParameter, clusterTagsOf(api)], ...shown])
   }
 
   server.get('/api/global-parameters', policymaker, (request, reply) => {
     const seesAll = hasAccess(request.user, 'administrator')
-    const shown = [...api.topology.globalParameters].filter(
-      ([name]) => seesAll || !readByAdministrators.includes(name),
-    )
+    const shown = [...all()].filter(([name]) => seesAll || !readByAdministrators.includes(name))
     return reply.send(
       listFor(request, {
         items: inOrderOf(shown, ([name]) => name),
@@ -49,14 +49,15 @@ export function addGlobalParameterRoutes(server: FastifyInstance, api: Api): voi
   })
 
   server.get('/api/global-parameters/:name', policymaker, (request, reply) => {
-    const parameter = find(permittedName(request, readByAdministrators))
-    if (parameter === undefined) throw notFound()
-    return reply.send(objectFor(request, parameter))
+    const name = permittedName(request, readByAdministrators)
+    const value = all().get(name)
+    if (value === undefined) throw notFound()
+    return reply.send(objectFor(request, { name, value }))
   })
 
   server.put('/api/global-parameters/:name', policymaker, async (request, reply) => {
     const name = permittedName(request, writtenByAdministrators)
-    const isNew = find(name) === undefined
+    const isNew = !all().has(name)
     const { value } = requireFields(bodyOf(request), ['value'])
     await api.command({ op: 'setGlobalParameter', name, value, ...expectationOf(request) })
     return answerPut(reply, isNew)
@@ -64,8 +65,10 @@ export function addGlobalParameterRoutes(server: FastifyInstance, api: Api): voi
 
   server.delete('/api/global-parameters/:name', policymaker, async (request, reply) => {
     const name = permittedName(request, writtenByAdministrators)
-    if (find(name) === undefined) throw notFound()
-    await api.command({ op: 'clearGlobalParameter', name })
+    if (!all().has(name)) throw notFound()
+    if (name === clusterIdParameter) throw badRequest(`${name} cannot be deleted`)
+    if (api.topology.globalParameters.has(name))
+      await api.command({ op: 'clearGlobalParameter', name })
     return answerDone(reply)
   })
 }
@@ -73,6 +76,7 @@ export function addGlobalParameterRoutes(server: FastifyInstance, api: Api): voi
 /** The name in the path. Throws a 401 if it is reserved, unless the user is an administrator. */
 function permittedName(request: FastifyRequest, reserved: readonly string[]): string {
   const name = paramsOf(request)['name'] as string
+  if (name === migrationParameter) throw badRequest(`the name ${name} is reserved`)
   if (reserved.includes(name)) checkAccess(request.user, 'administrator')
   return name
 }

@@ -13,15 +13,18 @@ import { addEventRoutes } from './events.ts'
 import { addExchangeRoutes } from './exchanges.ts'
 import { addLinkRoutes } from './links.ts'
 import { addMessageRoutes } from './messages.ts'
+import { addMigrationRoutes } from './migration.ts'
 import { addMqttRetainedRoutes } from './mqtt-retained.ts'
 import { addMqttSessionRoutes } from './mqtt-sessions.ts'
 import { addOverviewRoutes } from './overview.ts'
 import { addPasswordRoutes } from './passwords.ts'
 import { addProblemRoutes } from './problems.ts'
 import { addPublisherRoutes } from './publishers.ts'
+import { addQueueAlterationRoutes } from './queue-alteration.ts'
 import { addQueueControlRoutes } from './queue-control.ts'
 import { addQueueRoutes } from './queues.ts'
 import { addReferenceRoutes } from './reference.ts'
+import { addReplicaRoutes } from './replicas.ts'
 import { addRoutingRoutes } from './routing.ts'
 import { addSingleSignOnRoutes } from './single-sign-on.ts'
 import { addStreamClientRoutes } from './stream-clients.ts'
@@ -40,6 +43,8 @@ export function addRoutes(server: FastifyInstance, api: Api): void {
   addPasswordRoutes(server, api)
   addSingleSignOnRoutes(server, api)
   addQueueRoutes(server, api)
+  addQueueAlterationRoutes(server, api)
+  addReplicaRoutes(server, api)
   addExchangeRoutes(server, api)
   addBindingRoutes(server, api)
   addMessageRoutes(server, api)
@@ -56,6 +61,7 @@ export function addRoutes(server: FastifyInstance, api: Api): void {
   addMqttRetainedRoutes(server, api)
   addDefinitionRoutes(server, api)
   addLinkRoutes(server, api)
+  addMigrationRoutes(server, api)
   addEventRoutes(server, api)
   addProblemRoutes(server, api)
   addTraceRoutes(server, api)

@@ -48,7 +48,7 @@ export function addVhostLimitRoutes(server: FastifyInstance, api: Api): void {
     const { limits, name: vhost } = vhostOf(request)
     const name = paramsOf(request)['name'] as string
     if (Object.hasOwn(limits, name)) {
-      await api.command({ op: 'setVhostLimits', vhost, limits: { [name]: noLimit } })
+      await api.command({ op: 'setVhostLimits', vhost, limits: {}, clear: name })
     }
     return answerDone(reply)
   })
@@ -86,14 +86,11 @@ export function addUserLimitRoutes(server: FastifyInstance, api: Api): void {
     const name = paramsOf(request)['name'] as string
     if (name === 'all') await api.command({ op: 'setUserLimits', user, limits: {} })
     else if (Object.hasOwn(limits, name)) {
-      await api.command({ op: 'setUserLimits', user, limits: { [name]: noLimit } })
+      await api.command({ op: 'setUserLimits', user, limits: {}, clear: name })
     }
     return answerDone(reply)
   })
 }
-
-/** The value by which a limit is taken away. */
-const noLimit = -1
 
 function limitIn(request: FastifyRequest): Json {
   const { value } = requireFields(bodyOf(request), ['value'])

@@ -2,13 +2,13 @@
 
 import { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { textInTurns } from '../../../shared/turns.ts'
 import { integer } from '../../host/setting-lookup.ts'
 import type { Api, Query } from '../api.ts'
 import { answerDone, bodyOf, paramsOf, queryOf } from '../api.ts'
 import { badRequest, noSuch } from '../api-error.ts'
 import { integerOf, requireFields, shortTextOf, textOf } from '../body-fields.ts'
 import type { Json } from '../lists/list.ts'
-import { markedStatus } from '../messages/marks.ts'
 import {
   payloadFromJson,
   payloadToJson,
@@ -19,7 +19,6 @@ import { propertiesFromJson, propertiesToJson } from '../messages/properties-jso
 import { publishMessage } from '../messages/publication.ts'
 import type { ReadMessage, ReadOptions } from '../messages/reading.ts'
 import { acknowledgeModes, readMessages, smallAnswerBytes } from '../messages/reading.ts'
-import { textInTurns } from '../turns.ts'
 import { findExchange } from './exchanges.ts'
 import { queueNameOf } from './queue-name.ts'
 import { knownQueue, queueOf } from './queues.ts'
@@ -80,7 +79,6 @@ export function addMessageRoutes(server: FastifyInstance, api: Api): void {
 async function purgeMarked(api: Api, request: FastifyRequest, mark: string): Promise<Json> {
   const name = queueNameOf(api, request)
   await api.checkAccess(request, 'queue', name.queue, 'read')
-  await markedStatus(api, name)
   const { messages } = await api.command({ op: 'purgeMarked', ...name, mark })
   return { messages }
 }

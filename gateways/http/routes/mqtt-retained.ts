@@ -5,6 +5,7 @@ import type { Refusal } from '../../../shared/errors.ts'
 import { explanationOf } from '../../../shared/errors.ts'
 import { mapGradually } from '../../../shared/gradual.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
+import { inTurns } from '../../../shared/turns.ts'
 import type {
   RetainedFacts,
   RetainedMessages,
@@ -27,7 +28,6 @@ import { payloadHeadToJson } from '../mqtt/payload.ts'
 import type { TopicRow } from '../mqtt/topic-tree.ts'
 import { loneRow, treeRows } from '../mqtt/topic-tree.ts'
 import { hasChanged, meansVersion } from '../mqtt/versions.ts'
-import { inTurns } from '../turns.ts'
 
 const management = { config: { access: 'management', listsClients: true } } as const
 const listedPayloadBytes = 256

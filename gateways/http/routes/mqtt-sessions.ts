@@ -8,7 +8,7 @@ import type { Permission } from '../../../shared/topology/rights.ts'
 import type { MqttSessions } from '../../host/mqtt-state.ts'
 import { hasAccess } from '../access.ts'
 import type { Api } from '../api.ts'
-import { answerDone, paramsOf, queryOf } from '../api.ts'
+import { answerDone, answerPut, bodyOf, paramsOf, queryOf } from '../api.ts'
 import { badRequest, notAuthorised, notFound, refusedError } from '../api-error.ts'
 import type { FoundClient } from '../clients/client-lists.ts'
 import { joinLists } from '../lists/list.ts'
@@ -19,7 +19,7 @@ import { answerDetailed } from '../mqtt/detailed-list.ts'
 import { MqttAccess } from '../mqtt/mqtt-access.ts'
 import { NameLists } from '../mqtt/name-lists.ts'
 import type { Waiting } from '../mqtt/session-json.ts'
-import { sessionToJson } from '../mqtt/session-json.ts'
+import { sessionFromJson, sessionToJson } from '../mqtt/session-json.ts'
 import type { ListedSession, Session } from '../mqtt/sessions.ts'
 import { expiresAt, listSessions, readListed, readSession, versionOf } from '../mqtt/sessions.ts'
 import { hasChanged, meansVersion } from '../mqtt/versions.ts'
@@ -40,6 +40,18 @@ export function addMqttSessionRoutes(server: FastifyInstance, api: Api): void {
       version: versionOf(session),
       permissions: { delete: (await reasonToKeep(found)) === undefined },
     })
+  })
+
+  const administrator = { config: { access: 'administrator' } } as const
+  server.put('/api/mqtt/sessions/:vhost/:client', administrator, async (request, reply) => {
+    const vhost = api.vhostOf(request)
+    const { sessions } = await api.loadMqtt()
+    const name = sessions.nameOf(paramsOf(request)['client'] as string)
+    const { claim, state } = sessionFromJson(name, bodyOf(request))
+    const isNew = (await sessions.stateOf(vhost, name)) === undefined
+    const outcome = await sessions.put(vhost, name, state, claim)
+    if (outcome === 'stored') return answerPut(reply, isNew)
+    throw outcome === 'connected' ? hasChanged('The client is connected.') : refusedError(outcome)
   })
 
   server.delete('/api/mqtt/sessions/:vhost/:client', management, async (request, reply) => {

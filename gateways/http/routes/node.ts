@@ -2,7 +2,7 @@
 
 import type { FastifyInstance } from 'fastify'
 import { effectiveText } from '../../../shared/config/effective-text.ts'
-import type { Api } from '../api.ts'
+import type { Api, Query } from '../api.ts'
 import { answerDone, bodyOf, paramsOf } from '../api.ts'
 import { notFound } from '../api-error.ts'
 import { AskedActions } from '../asked-actions.ts'
@@ -29,10 +29,14 @@ export function addNodeRoutes(server: FastifyInstance, api: Api): void {
     reply.type('text/plain; charset=utf-8').send(effectiveText(api.settings)),
   )
 
-  server.get('/api/auth/hash_password/:password', administrator, async (request, reply) => {
-    const password = paramsOf(request)['password'] as string
-    return reply.send({ ok: (await hashNewPassword(api, password)).passwordHash })
-  })
+  const hash = async (fields: Query): Promise<unknown> => {
+    const { password } = requireTexts(fields, ['password'])
+    return { ok: (await hashNewPassword(api, password)).passwordHash }
+  }
+  server.post('/api/auth/hash_password', administrator, (request) => hash(bodyOf(request)))
+  server.get('/api/auth/hash_password/:password', administrator, (request) =>
+    hash(paramsOf(request)),
+  )
 
   // The management page is one piece: there is nothing that extends it.
   server.get('/api/extensions', management, (_request, reply) => reply.send([]))

@@ -3,14 +3,14 @@
 import { availableParallelism } from 'node:os'
 import type { FastifyInstance } from 'fastify'
 import type { Config } from '../../../shared/config/schema.ts'
-import { budgetFor } from '../../../shared/descriptor-budget.ts'
+import { budgetFor } from '../../../shared/system/descriptor-budget.ts'
 import { warrenVersion } from '../../../shared/version.ts'
 import { hasAccess, visibleVhost, visibleVhosts } from '../access.ts'
 import type { Api } from '../api.ts'
 import { paramsOf, queryOf } from '../api.ts'
 import { notFound } from '../api-error.ts'
 import { askedNode, listenersOf, memberJson, otherProcess, runningNodes } from '../cluster.ts'
-import { clusterNameOf } from '../cluster-name.ts'
+import { clusterNameOf, clusterTagsOf } from '../cluster-name.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import {
@@ -51,12 +51,13 @@ export function addOverviewRoutes(server: FastifyInstance, api: Api): void {
       product_version: otherProcess(host, node)?.version ?? warrenVersion,
       rabbitmq_version: version,
       cluster_name: clusterNameOf(api),
-      cluster_tags: Object.fromEntries(config.cluster_tags),
-      node_tags: {},
+      node_tags: Object.fromEntries(otherProcess(host, node)?.tags ?? config.node_tags),
+      cluster_tags: clusterTagsOf(api),
       exchange_types: exchangeTypes,
       default_queue_type: config.default_queue_type,
       disable_stats: false,
       enable_queue_totals: false,
+      require_definition_json_extension: false,
       is_op_policy_updating_enabled:
         !config['management.restrictions.operator_policy_changes.disabled'],
       message_stats: totals.messageStats,
@@ -155,6 +156,7 @@ async function renderNode(api: Api, config: Config): Promise<Json> {
     sockets_used: api.statistics.clientCounts().connections,
     sockets_total: status.openFilesMax && budgetFor(status.openFilesMax).clientsMax,
     db_dir: config.data_dir,
+    log_files: api.host.node.logFiles ?? [],
     latency: api.statistics.latencies.ofNode(),
     ...renderAbilities(api, nodeName),
   }
@@ -163,11 +165,13 @@ async function renderNode(api: Api, config: Config): Promise<Json> {
 function renderAbilities({ host, settings }: Api, node: string): Json {
   const listening = listenersOf(host, node)
   return {
+    rabbitmq_version: settings['product.version'],
+    product_version: otherProcess(host, node)?.version ?? warrenVersion,
     rates_mode: 'basic',
     applications,
     auth_mechanisms: authMechanisms(settings),
     contexts: httpContexts(listening),
-    enabled_plugins: enabledPlugins(listening),
+    enabled_plugins: enabledPlugins(listening, settings),
     exchange_types: exchangeTypes,
   }
 }

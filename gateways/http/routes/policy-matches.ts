@@ -8,13 +8,13 @@ import type { Policy, PolicyOutcome, PolicySet } from '../../../shared/topology/
 import { suitsQueueType } from '../../../shared/topology/policy-keys.ts'
 import { scopeProblems } from '../../../shared/topology/policy-scope.ts'
 import type { ExchangeRecord, QueueRecord } from '../../../shared/topology/records.ts'
+import { inTurns } from '../../../shared/turns.ts'
 import type { Api, Query } from '../api.ts'
 import { listFor, queryOf } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
 import { booleanOf, textOf } from '../body-fields.ts'
 import type { Json } from '../lists/list.ts'
 import { joinLists } from '../lists/list.ts'
-import { inTurns } from '../turns.ts'
 import { wordsOf } from '../words.ts'
 
 type Candidate = QueueRecord | ExchangeRecord

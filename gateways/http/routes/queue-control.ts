@@ -10,7 +10,6 @@ import { booleanOf, shortTextOf, textOf } from '../body-fields.ts'
 import { connectionDetails } from '../clients/connection-json.ts'
 import type { Json } from '../lists/list.ts'
 import { contentToJson } from '../messages/content-json.ts'
-import { markedStatus, olderRelease } from '../messages/marks.ts'
 import { wantsBase64 } from '../messages/payload-json.ts'
 import { addJobRoutes, countOf } from './queue-jobs.ts'
 import { queueNameOf } from './queue-name.ts'
@@ -48,7 +47,7 @@ export function addQueueControlRoutes(server: FastifyInstance, api: Api): void {
 
   server.get('/api/queues/:vhost/:queue/mark', management, async (request) => {
     const { name: queue, vhost } = queueOf(api, request)
-    const status = await markedStatus(api, { vhost: vhost.name, queue })
+    const status = await api.command<'queueStatus'>({ op: 'queueStatus', vhost: vhost.name, queue })
     return {
       mark: status.mark,
       messages_ready: status.messages,
@@ -89,7 +88,6 @@ async function peek(
     count: countOf(options['count'], 'count'),
     bytes: countOf(options['truncate'], 'truncate'),
   })
-  if (isNarrowed && found.mark === undefined) throw olderRelease()
   return {
     items: found.items.map((message) => renderPeeked(message, isBase64)),
     next: found.next,

@@ -1,19 +1,20 @@
-// Jobs that take messages out of a queue: they move them, send dead letters back, or delete them. A queue has
-// one at a time.
+// Jobs on the messages of a queue: they move them, send dead letters back, delete them, or replay those of a stream.
+// A queue has one at a time.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import type { JobMessages, RedriveProgress } from '../../../shared/bus/commands.ts'
+import type { JobMessages } from '../../../shared/bus/commands.ts'
+import type { JobProgress } from '../../../shared/bus/job-progress.ts'
 import { checkAccess } from '../access.ts'
 import type { Api, Query } from '../api.ts'
 import { bodyOf } from '../api.ts'
 import { badRequest } from '../api-error.ts'
 import { booleanOf, integerOf, requireFields, shortTextOf } from '../body-fields.ts'
 import type { Json } from '../lists/list.ts'
-import type { QueueName } from '../messages/marks.ts'
-import { markedStatus } from '../messages/marks.ts'
 import { setParameter } from './parameters.ts'
+import type { QueueName } from './queue-name.ts'
 import { queueNameOf } from './queue-name.ts'
 import { queueOf } from './queues.ts'
+import { replayOf } from './stream-replay.ts'
 
 const management = { config: { access: 'management' } } as const
 
@@ -21,6 +22,7 @@ export function addJobRoutes(server: FastifyInstance, api: Api): void {
   const redrive = '/api/queues/:vhost/:queue/redrive'
   const move = '/api/queues/:vhost/:queue/move'
   const remove = '/api/queues/:vhost/:queue/delete-messages'
+  const replay = '/api/queues/:vhost/:queue/replay'
 
   server.post(redrive, management, async (request) => {
     const name = queueNameOf(api, request)
@@ -42,7 +44,7 @@ export function addJobRoutes(server: FastifyInstance, api: Api): void {
       await api.command({
         op: 'redriveQueue',
         ...name,
-        ...(await messagesOf(api, name, json)),
+        ...messagesOf(json),
         to,
         exchangeIds,
         keepDeaths,
@@ -62,7 +64,7 @@ export function addJobRoutes(server: FastifyInstance, api: Api): void {
       await api.command({
         op: 'moveMessages',
         ...name,
-        ...(await messagesOf(api, name, json)),
+        ...messagesOf(json),
         to: String(json['destination']),
       }),
     )
@@ -71,11 +73,19 @@ export function addJobRoutes(server: FastifyInstance, api: Api): void {
   server.post(remove, management, async (request) => {
     const name = queueNameOf(api, request)
     await api.checkAccess(request, 'queue', name.queue, 'read')
-    const messages = await messagesOf(api, name, bodyOf(request))
+    const messages = messagesOf(bodyOf(request))
     return renderProgress(await api.command({ op: 'deleteMessages', ...name, ...messages }))
   })
 
-  for (const path of [redrive, move, remove]) {
+  server.post(replay, management, async (request) => {
+    const name = queueNameOf(api, request)
+    await api.checkAccess(request, 'queue', name.queue, 'read')
+    const json = bodyOf(request)
+    const command = await replayOf(api, request, name)
+    return renderProgress(await api.command({ ...command, ...searchAndRateOf(json) }))
+  })
+
+  for (const path of [redrive, move, remove, replay]) {
     server.get(path, management, async (request) => {
       const { name: queue, vhost } = queueOf(api, request)
       return renderProgress(await api.command({ op: 'redriveStatus', vhost: vhost.name, queue }))
@@ -97,11 +107,7 @@ async function moveByShovel(
   checkAccess(request.user, 'policymaker')
   await api.checkAccess(request, 'queue', queue, 'read')
   const json = bodyOf(request)
-  const { count, from, ids, mark, positions, rate, search } = await messagesOf(
-    api,
-    { queue, vhost },
-    json,
-  )
+  const { count, from, ids, mark, positions, rate, search } = messagesOf(json)
   if ((from ?? ids ?? positions ?? search) !== undefined) {
     throw badRequest(
       'with destination_uri the oldest messages are moved, so from, ids, positions and search cannot be given',
@@ -129,31 +135,32 @@ export function countOf(value: unknown, field: string): number | undefined {
 }
 
 /** The messages that the body of a request names. Whatever is given and names none is refused: it must not mean all. */
-async function messagesOf(api: Api, name: QueueName, json: Query): Promise<JobMessages> {
-  const { count, from, ids, mark, positions, rate, search } = json
+function messagesOf(json: Query): JobMessages {
+  const { count, from, ids, mark, positions, search } = json
   if (ids !== undefined && !(Array.isArray(ids) && ids.length > 0))
     throw badRequest('ids is a list of one or more ids, as peek tells them')
   if (positions !== undefined && !Array.isArray(positions))
     throw badRequest('positions is a list, as peek tells them')
-  if (search !== undefined && shortTextOf(search, 'search') === '')
-    throw badRequest('search must not be empty')
   if (mark !== undefined && typeof mark !== 'string')
     throw badRequest('mark is a text, as peek tells it')
   if ([ids, positions, search].filter((given) => given !== undefined).length > 1)
     throw badRequest('only one of ids, positions and search can be given')
-  if ((ids ?? mark ?? search) !== undefined) await markedStatus(api, name)
   return {
     ids: ids?.map(String),
     positions: positions?.map((each) => integerOf(each, 'positions')),
-    search: search as string | undefined,
+    ...searchAndRateOf(json),
     mark,
-    rate: countOf(rate, 'rate'),
     count: countOf(count, 'count'),
     from: countOf(from, 'from'),
   }
 }
 
-function renderProgress(progress: RedriveProgress): Json {
-  const { action, left, moved, next, running, skipped, skippedBecause, stopped } = progress
-  return { action, running, stopped, moved, skipped, skipped_because: skippedBecause, left, next }
+function searchAndRateOf({ rate, search }: Query): Pick<JobMessages, 'search' | 'rate'> {
+  if (search !== undefined && shortTextOf(search, 'search') === '')
+    throw badRequest('search must not be empty')
+  return { search: search as string | undefined, rate: countOf(rate, 'rate') }
+}
+
+function renderProgress({ endedBecause, skippedBecause, ...progress }: JobProgress): Json {
+  return { ...progress, skipped_because: skippedBecause, ended_because: endedBecause }
 }

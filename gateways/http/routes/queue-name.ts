@@ -4,8 +4,13 @@ import type { FastifyRequest } from 'fastify'
 import { hasAccess } from '../access.ts'
 import type { Api } from '../api.ts'
 import { notAuthorised } from '../api-error.ts'
-import type { QueueName } from '../messages/marks.ts'
 import { queueOf } from './queues.ts'
+
+/** The fields by which a command names its queue. */
+export interface QueueName {
+  readonly vhost: string
+  readonly queue: string
+}
 
 /** An exclusive queue belongs to its connection, so these endpoints are open there only to administrators. */
 export function queueNameOf(api: Api, request: FastifyRequest): QueueName {

@@ -14,11 +14,10 @@ import { consumerDetails } from '../clients/consumers.ts'
 import { leaderOf, replicasOf, rolesOf } from '../cluster.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
-import { markedStatus } from '../messages/marks.ts'
 import { nodeName } from '../node-name.ts'
 import { effectiveSettings } from '../queue-settings.ts'
 import { queueNumber } from '../statistics/message-stats.ts'
-import { readSpans } from '../statistics/spans.ts'
+import { readListSpans, readSpans } from '../statistics/spans.ts'
 import type { Spans } from '../statistics/statistics.ts'
 
 const management = { config: { access: 'management' } } as const
@@ -26,11 +25,14 @@ const withConsumers = { config: { access: 'management', listsClients: true } } a
 const administrator = { config: { access: 'administrator' } } as const
 
 export function addQueueRoutes(server: FastifyInstance, api: Api): void {
-  const list = async (request: FastifyRequest): Promise<unknown> =>
-    listFor(request, {
-      items: api.listOfOpen(request, ({ queues }) => api.catalog.inOrder(queues)),
+  const list = async (request: FastifyRequest): Promise<unknown> => {
+    const { user } = paramsOf(request)
+    const all = api.listOfOpen(request, ({ queues }) => api.catalog.inOrder(queues))
+    const spans = readListSpans(queryOf(request))
+    return listFor(request, {
+      items: user === undefined ? all : all.filter(({ creator }) => creator === user),
       nameOf: ({ name }) => name,
-      render: (queue) => renderQueue(api, queue),
+      render: (queue) => renderQueue(api, queue, spans),
       keyOf: (field) => {
         if (field === 'name') return ({ name }) => name
         if (field === 'condition') return (queue) => conditionOf(api, queue)
@@ -38,7 +40,9 @@ export function addQueueRoutes(server: FastifyInstance, api: Api): void {
         return read && ((queue) => read(api.statistics.queueCounters(queue)))
       },
     })
+  }
   server.get('/api/queues', management, list)
+  server.get('/api/users/:user/queues', management, list)
   server.get('/api/queues/detailed', management, list)
   server.get('/api/queues/:vhost', management, list)
   server.get('/api/queues/:vhost/:queue/bindings', management, (request, reply) => {
@@ -119,11 +123,10 @@ function addQueueDeclarations(server: FastifyInstance, api: Api): void {
 
   server.delete('/api/queues/:vhost/:queue', management, (request, reply) =>
     api.inVhost(request, async (session) => {
-      const { name, vhost } = queueOf(api, request)
+      const { name } = queueOf(api, request)
       const query = queryOf(request)
       const mark = textOf(query['mark'], 'mark')
       const withLater = booleanOf(query['with-later'], false, 'with-later')
-      if (mark !== undefined) await markedStatus(api, { vhost: vhost.name, queue: name })
       await session.ask<'queueDelete'>({
         op: 'queueDelete',
         queue: name,
@@ -179,8 +182,9 @@ function conditionOf(api: Api, queue: QueueRecord): 'no_consumer' | 'paused' | '
   return isLeft ? 'no_consumer' : 'running'
 }
 
-function renderQueue(api: Api, queue: QueueRecord, spans: Spans = {}): Json {
+function renderQueue(api: Api, queue: QueueRecord, spans: Spans): Json {
   const { autoDelete, durable, name, operatorPolicy, owner, paused, policy, type, vhost } = queue
+  const { alteration } = queue.settings
   return {
     name,
     vhost: vhost.name,
@@ -189,6 +193,8 @@ function renderQueue(api: Api, queue: QueueRecord, spans: Spans = {}): Json {
     auto_delete: autoDelete,
     exclusive: owner !== undefined,
     arguments: tableToJson(queue.arguments),
+    earlier_arguments: alteration?.earlier.length ? alteration.earlier.map(tableToJson) : undefined,
+    sorting: alteration?.isUnsorted || undefined,
     state: paused ? 'paused' : 'running',
     condition: conditionOf(api, queue),
     policy: policy?.name,

@@ -157,15 +157,20 @@ function countIn(fields: Query, name: string): number | undefined {
   return count
 }
 
-/** A time without a zone is refused, since that of the broker need not be the user's. */
 function timeOf(value: unknown): number {
-  if (/^\d+$/.test(String(value))) return Number(value)
+  const time = /^\d+$/.test(String(value)) ? Number(value) : instantOf(value)
+  if (time !== undefined) return time
+  throw badRequest(
+    'since is a time with its zone, such as 2026-01-31T12:00:00Z, or milliseconds since 1970',
+  )
+}
+
+/** Milliseconds since 1970. A time without a zone gives undefined, since that of the broker need not be the user's. */
+export function instantOf(value: unknown): number | undefined {
   try {
     return Temporal.Instant.from(String(value)).epochMilliseconds
   } catch {
-    throw badRequest(
-      'since is a time with its zone, such as 2026-01-31T12:00:00Z, or milliseconds since 1970',
-    )
+    return undefined
   }
 }
 

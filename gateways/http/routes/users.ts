@@ -3,12 +3,13 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { CommandOf, VhostPermissions } from '../../../shared/bus/commands.ts'
 import { passwordJson } from '../../../shared/definitions/password-json.ts'
+import { userLimitNames } from '../../../shared/topology/limit-names.ts'
 import { isBase64, scryptAlgorithm, scryptHashBytes } from '../../../shared/topology/passwords.ts'
 import type { UserRecord } from '../../../shared/topology/records.ts'
 import type { Topology } from '../../../shared/topology/topology.ts'
 import type { Api, Query } from '../api.ts'
 import { answerDone, answerPut, bodyOf, listFor, paramsOf } from '../api.ts'
-import { badRequest, notFound } from '../api-error.ts'
+import { badRequest, notFound, wrongField } from '../api-error.ts'
 import { requireFields, requireTexts, textOf } from '../body-fields.ts'
 import { administratorGuardOf, expectationOf } from '../conditions.ts'
 import type { Json } from '../lists/list.ts'
@@ -52,12 +53,15 @@ export function addUserRoutes(server: FastifyInstance, api: Api): void {
     const before = api.topology.users.get(name)
     checkUnprotected(before)
     const user = await readUser(api, name, body)
+    const limits = readLimits(body)
     await api.command({
       ...user,
       permissions: before === undefined ? readPermissions(api.topology, body) : [],
       ...expectationOf(request),
       ...administratorGuardOf(api, request),
     })
+    if (Object.keys(limits).length > 0)
+      await api.command({ op: 'setUserLimits', user: name, limits })
     return answerPut(reply, before === undefined)
   })
 
@@ -93,7 +97,7 @@ export function userOf(api: Api, request: FastifyRequest): UserRecord {
 
 function renderUser(user: UserRecord): Json {
   const { limits, name, tags } = user
-  return { name, ...passwordJson(user), tags, limits }
+  return { name, ...passwordJson(user), has_password: user.passwordHash !== '', tags, limits }
 }
 
 function isProtected({ tags }: UserRecord): boolean {
@@ -140,6 +144,15 @@ function readTags({ administrator, tags }: Query): string[] {
     throw badRequest(`A user can have at most ${tagCountMax} tags (received ${words.length})`)
   }
   return words
+}
+
+/** They are checked before anything is changed. */
+function readLimits({ limits }: Query): Query {
+  const given = (limits ?? {}) as Query
+  const isLimit = ([name, value]: [string, unknown]): boolean =>
+    userLimitNames.includes(name) && typeof value === 'number'
+  if (Object.entries(given).every(isLimit)) return given
+  throw wrongField('limits', `an object with numbers for ${userLimitNames.join(', ')}`, limits)
 }
 
 /** The permissions that a new user is to have, by vhost. */

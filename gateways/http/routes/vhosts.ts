@@ -1,40 +1,43 @@
 // Virtual hosts.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { isMigrating } from '../../../shared/links/migration.ts'
 import type { QueueTypeName } from '../../../shared/queue-settings.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
 import { visibleVhosts } from '../access.ts'
 import type { Api, Query } from '../api.ts'
-import { answerDone, answerPut, bodyOf, listFor, paramsOf } from '../api.ts'
+import { answerDone, answerPut, bodyOf, listFor, paramsOf, queryOf } from '../api.ts'
 import { badRequest, wrongField } from '../api-error.ts'
 import { booleanOf, textOf } from '../body-fields.ts'
 import { isNode } from '../cluster.ts'
 import { expectationOf } from '../conditions.ts'
-import { markCondition, markOf } from '../declared-marks.ts'
+import { declaredMarkOf, markCondition } from '../declared-marks.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
 import { nodeName } from '../node-name.ts'
+import { readListSpans, readSpans } from '../statistics/spans.ts'
+import type { Spans } from '../statistics/statistics.ts'
 import { wordsOf } from '../words.ts'
 
 const administrator = { config: { access: 'administrator' } } as const
 
 export function addVhostRoutes(server: FastifyInstance, api: Api): void {
-  const render = (vhost: VhostRecord): Json => renderVhost(api, vhost)
-
-  server.get('/api/vhosts', { config: { access: 'management' } }, (request, reply) =>
-    reply.send(
-      listFor(request, {
-        items: inOrderOf(visibleVhosts(api.topology, request.user), ({ name }) => name),
-        nameOf: ({ name }) => name,
-        render,
-      }),
-    ),
-  )
+  server.get('/api/vhosts', { config: { access: 'management' } }, async (request) => {
+    const spans = readListSpans(queryOf(request))
+    return listFor(request, {
+      items: inOrderOf(visibleVhosts(api.topology, request.user), ({ name }) => name),
+      nameOf: ({ name }) => name,
+      render: (vhost) => renderVhost(api, vhost, spans),
+    })
+  })
 
   server.get('/api/vhosts/:vhost', administrator, (request, reply) =>
     reply.send(
-      objectFor(request, { ...render(api.vhostOf(request)), mark: markOf(api.vhostOf(request)) }),
+      objectFor(request, {
+        ...renderVhost(api, api.vhostOf(request), readSpans(queryOf(request))),
+        mark: declaredMarkOf(api.vhostOf(request)),
+      }),
     ),
   )
 
@@ -85,10 +88,14 @@ export function addVhostRoutes(server: FastifyInstance, api: Api): void {
   })
 }
 
-function renderVhost({ host, settings, statistics }: Api, vhost: VhostRecord): Json {
+function renderVhost(
+  { host, settings, statistics, topology }: Api,
+  vhost: VhostRecord,
+  spans: Spans,
+): Json {
   const { description, isProtected, name, tags } = vhost
   const type = vhost.defaultQueueType ?? settings.default_queue_type
-  const { lengths, messageStats } = statistics.ofVhosts([vhost])
+  const { lengths, messageStats } = statistics.ofVhosts([vhost], spans)
   const states = host.members.map((node) => [
     node.name,
     node.role === 'down' ? 'nodedown' : 'running',
@@ -98,9 +105,15 @@ function renderVhost({ host, settings, statistics }: Api, vhost: VhostRecord): J
     description,
     tags,
     default_queue_type: type,
-    metadata: { description, tags, default_queue_type: type },
+    metadata: {
+      description,
+      tags,
+      default_queue_type: type,
+      ...(isProtected && { protected_from_deletion: true }),
+    },
     protected_from_deletion: isProtected,
     tracing: vhost.traced,
+    ...(isMigrating(topology.globalParameters, name) && { migrating: true }),
     cluster_state: { [nodeName]: 'running', ...Object.fromEntries(states) },
     ...lengths,
     message_stats: messageStats,

@@ -58,13 +58,13 @@ export class History {
     }
   }
 
-  /** What columns added up to, the latest first. */
+  /** What columns added up to, the latest first. A history that is younger than a step has one sample. */
   samples(columns: readonly number[], { age, step }: Span, now: number): Sample[] {
     const samples: Sample[] = []
     const stepMs = step * 1000
     const latest = Math.floor(now / stepMs) * stepMs
     for (let timestamp = latest; timestamp >= now - age * 1000; timestamp -= stepMs) {
-      const snapshot = this.at(timestamp)
+      const snapshot = this.at(timestamp) ?? (timestamp === latest ? this.at(now) : undefined)
       if (snapshot === undefined) break
       const sample = columns.reduce((sum, column) => sum + (snapshot.values[column] ?? 0), 0)
       samples.push({ sample, timestamp })

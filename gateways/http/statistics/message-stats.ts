@@ -59,9 +59,10 @@ export function queueStats(source: CounterSource): Json {
 
 /** Fields of a queue that are no counters, and the columns that each adds up. */
 const gauges: Names = {
-  messages: [QueueColumn.ready, QueueColumn.unacknowledged],
+  messages: [QueueColumn.ready, QueueColumn.unacknowledged, QueueColumn.delayed],
   messages_ready: [QueueColumn.ready],
   messages_unacknowledged: [QueueColumn.unacknowledged],
+  messages_delayed: [QueueColumn.delayed],
   message_bytes: [QueueColumn.readyBytes, QueueColumn.unacknowledgedBytes],
   consumers: [QueueColumn.consumers],
 }

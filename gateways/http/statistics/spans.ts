@@ -18,6 +18,10 @@ export function readSpans(query: Query): Spans {
   }
 }
 
+export function readListSpans(query: Query): Spans {
+  return { ...readSpans(query), isForList: true }
+}
+
 /** Both parameters are needed, as in RabbitMQ. `name` is what they begin with. */
 export function readSpan(query: Query, name: string): Span | undefined {
   const [age, step] = [query[`${name}_age`], query[`${name}_incr`]]

@@ -10,7 +10,7 @@ import {
 import { CounterReader } from '../../../shared/statistics/counter-table.ts'
 import { WrittenCounters } from '../../../shared/statistics/written-counters.ts'
 import type { ExchangeRecord, QueueRecord, VhostRecord } from '../../../shared/topology/records.ts'
-import type { HttpHost } from '../../host/http-app.ts'
+import type { HttpHost } from '../../host/http/http-app.ts'
 import type { Json } from '../lists/list.ts'
 import type { Span } from './history.ts'
 import { History, seriesOf } from './history.ts'
@@ -136,6 +136,7 @@ export class Statistics {
     const unacknowledgedBytes = source.value(QueueColumn.unacknowledgedBytes)
     return {
       ...lengths(source),
+      ...(queue.type === 'quorum' && { messages_delayed: source.value(QueueColumn.delayed) }),
       message_bytes: readyBytes + unacknowledgedBytes,
       message_bytes_ready: readyBytes,
       message_bytes_unacknowledged: unacknowledgedBytes,
@@ -216,9 +217,12 @@ export class Statistics {
     const isWanted = spans.lengths !== undefined || spans.rates !== undefined
     if (!isWanted && this.histories.size === 0) return source
     const now = this.host.wall()
-    const history =
-      this.histories.get(key) ?? (isWanted ? new History(width, read, now) : undefined)
+    const kept = this.histories.get(key)
+    const history = kept ?? (isWanted ? new History(width, read, now) : undefined)
     if (history === undefined) return source
+    // A long list would push out each history before it has a second sample.
+    if (kept === undefined && spans.isForList && this.histories.size >= historiesMax)
+      return tellingOf(history, source, spans, now)
     history.askedAt = now
     // The map has them in the order in which they were asked for, so the first one goes first.
     this.histories.delete(key)
@@ -300,7 +304,9 @@ function tellingOf(
 }
 
 /** The histories that a request asks for. */
-export type Spans = Readonly<Partial<Record<HistoryKind, Span>>>
+export interface Spans extends Readonly<Partial<Record<HistoryKind, Span>>> {
+  readonly isForList?: boolean
+}
 
 /** What the API tells of many queues and exchanges together. */
 export interface Totals {
@@ -349,15 +355,15 @@ function valuesOf(tables: readonly CounterReader[], id: number): CounterValues {
 }
 
 function lengths(source: CounterSource): Json {
-  const { ready, unacknowledged } = QueueColumn
+  const { delayed, ready, unacknowledged } = QueueColumn
   const lengthOf = (column: number): number => source.value(column)
   const detailsOf = (...columns: readonly number[]): Json => ({
     rate: columns.reduce((sum, column) => sum + source.rate(column), 0),
     ...source.history?.(columns, 'lengths'),
   })
   return {
-    messages: lengthOf(ready) + lengthOf(unacknowledged),
-    messages_details: detailsOf(ready, unacknowledged),
+    messages: lengthOf(ready) + lengthOf(unacknowledged) + lengthOf(delayed),
+    messages_details: detailsOf(ready, unacknowledged, delayed),
     messages_ready: lengthOf(ready),
     messages_ready_details: detailsOf(ready),
     messages_unacknowledged: lengthOf(unacknowledged),

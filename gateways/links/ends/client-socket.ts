@@ -1,6 +1,7 @@
 // What the clients of AMQP 0-9-1 and 1.0 have in common: a socket with a handshake timeout, heartbeats, and
 // back-pressure in both directions.
 
+import type { LinkTlsGroup } from '../../../shared/config/link-settings.ts'
 import type { LinkUri } from '../../../shared/links/uri.ts'
 import { copyOut } from '../../bus/message-output.ts'
 import { Heartbeat } from '../../host/heartbeat.ts'
@@ -31,8 +32,9 @@ export async function openSocket<P extends ClientProtocol>(
   attempt: Attempt,
   uri: LinkUri,
   createProtocol: (socket: ClientSocket) => P,
+  tlsGroup?: LinkTlsGroup,
 ): Promise<P> {
-  const socket = await dial(attempt, uri)
+  const socket = await dial(attempt, uri, tlsGroup)
   return new Promise((resolve) => {
     attempt.host.adopt(socket, (host) => {
       const session = new ClientSocket(attempt, uri, host, createProtocol)

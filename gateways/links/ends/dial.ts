@@ -5,8 +5,11 @@ import { readFile, stat } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { connect, isIP } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
+import type { LinkTlsGroup } from '../../../shared/config/link-settings.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { versionRange } from '../../../shared/config/tls-settings.ts'
 import type { LinkUri } from '../../../shared/links/uri.ts'
-import { connectTls } from '../../host/outgoing-tls.ts'
+import { connectTls } from '../../host/tls/outgoing-tls.ts'
 import type { Attempt } from '../runtime/attempt.ts'
 import { messageOf } from '../runtime/attempt.ts'
 import { guardedLookup } from './egress.ts'
@@ -16,15 +19,27 @@ export function connectTimeoutMs({ query }: LinkUri): number {
   return Number(query.get('connection_timeout') ?? 10_000)
 }
 
+/** What `dial` needs of an attempt. */
+export interface Dialler extends Pick<Attempt, 'defer'> {
+  readonly host: { readonly settings: Config; readonly pace?: Attempt['host']['pace'] }
+}
+
 /** The socket is destroyed at the end of the attempt. */
-export async function dial(attempt: Attempt, uri: LinkUri): Promise<Socket> {
+export async function dial(
+  attempt: Dialler,
+  uri: LinkUri,
+  tlsGroup?: LinkTlsGroup,
+): Promise<Socket> {
   const { host, port } = uri
   const timeoutMs = connectTimeoutMs(uri)
   let timer: NodeJS.Timeout | undefined
   try {
-    const lookup = guardedLookup(uri, attempt.host.settings['links.allowed_addresses'])
+    const { settings } = attempt.host
+    const lookup = guardedLookup(uri, settings['links.allowed_addresses'])
+    const tlsOptions = (): Promise<ConnectionOptions> =>
+      tlsGroup === undefined ? tlsOptionsOf(uri) : tlsOptionsOver(settings, tlsGroup, uri)
     const socket = uri.isTls
-      ? connectTls({ host, port, lookup, ...(await tlsOptionsOf(uri)) }, attempt.host.pace)
+      ? connectTls({ host, port, lookup, ...(await tlsOptions()) }, attempt.host.pace)
       : connect({ host, port, lookup })
     // An error without a listener would end the thread.
     socket.on('error', () => undefined)
@@ -37,6 +52,28 @@ export async function dial(attempt: Attempt, uri: LinkUri): Promise<Socket> {
     throw new Error(`cannot connect to ${uri.shown}: ${explainSocketError(error)}`)
   } finally {
     clearTimeout(timer)
+  }
+}
+
+/** The settings of a group hold for what the URI does not say. */
+async function tlsOptionsOver(
+  settings: Config,
+  group: LinkTlsGroup,
+  { host, query: own }: LinkUri,
+): Promise<ConnectionOptions> {
+  const query = new URLSearchParams(own)
+  const fallBack = (name: string, value: string): void => {
+    if (value !== '' && !query.has(name)) query.set(name, value)
+  }
+  for (const name of ['cacertfile', 'certfile', 'keyfile', 'password', 'verify'] as const)
+    fallBack(name, settings[`${group}.${name}`])
+  const sni = settings[`${group}.sni`]
+  // RabbitMQ's client for AMQP 0-9-1 prefers the host name of the URI.
+  if (group === 'amqp10_client.ssl_options' || isIP(host) !== 0)
+    fallBack('server_name_indication', sni === 'none' ? 'disable' : sni)
+  return {
+    ...(await tlsOptionsOf({ host, query })),
+    ...versionRange(settings[`${group}.versions`]),
   }
 }
 

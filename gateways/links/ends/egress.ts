@@ -7,7 +7,7 @@ import { isIP } from 'node:net'
 import type { AddressRange } from '../../../shared/addresses.ts'
 import { isInRanges, parseRanges } from '../../../shared/addresses.ts'
 import type { LinkUri } from '../../../shared/links/uri.ts'
-import { serialLookups, sharedLookups, socketLookup } from '../../../shared/name-lookups.ts'
+import { serialLookups, sharedLookups, socketLookup } from '../../../shared/system/name-lookups.ts'
 
 /** Any policymaker chooses the hosts of links, so these leave the second lookup to logins and the cluster. */
 const findAddresses = sharedLookups(serialLookups(lookup))

@@ -10,10 +10,10 @@ import type { Topology } from '../../../shared/topology/topology.ts'
 import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 import type { LinkHost } from '../../host/link-host.ts'
 import { purposeArgument } from '../ends/broker-client.ts'
+import { DemandWatch } from '../runtime/demand-watch.ts'
 import type { LinkPlan } from '../runtime/link.ts'
 import type { LinkPlanner } from '../runtime/links.ts'
 import { BindingWatch } from './binding-watch.ts'
-import { DemandWatch } from './demand-watch.ts'
 import { exchangeLink } from './exchange-link.ts'
 import { queueLink } from './queue-link.ts'
 import { namesUpstreams, UpstreamSearch } from './upstream-search.ts'
@@ -76,7 +76,8 @@ export class FederationPlanner implements LinkPlanner {
       if (declared === undefined || !isFederated(declared)) return false
       return this.upstreams.get(declared.policy as Policy)?.length !== 0
     }
-    return change.change === 'policySet' || change.change === 'policyCleared'
+    // With its type, a queue can get another policy.
+    return ['policySet', 'policyCleared', 'queueAltered'].includes(change.change)
   }
 
   private lastPlan(resource: RouteTarget, member: SetMember, reason: string): LinkPlan {

@@ -9,11 +9,10 @@ import type { QueueRecord } from '../../../shared/topology/records.ts'
 import { declareIfMissing, durableQueue } from '../ends/broker-client.ts'
 import { connectBroker, UriRotation } from '../ends/connect.ts'
 import { connectLocal } from '../ends/local/client.ts'
-import type { Attempt } from '../runtime/attempt.ts'
-import type { MessageSink, Settlement, Source } from '../runtime/ends.ts'
+import type { DemandWatch } from '../runtime/demand-watch.ts'
 import type { LinkTask } from '../runtime/link.ts'
+import { OnDemandSource } from '../runtime/on-demand-source.ts'
 import { removeUserId, routeTo } from '../runtime/transforms.ts'
-import type { DemandListener, DemandWatch } from './demand-watch.ts'
 import { addQueueHop } from './received-from.ts'
 
 const lowPriority: FieldTable = [['x-priority', longField(-1)]]
@@ -55,54 +54,5 @@ export function queueLink(
         onProgress: () => demand.onProgress(source),
       })
     },
-  }
-}
-
-/** Consumers that keep up are busy for moments too. Only after this time the link stops consuming. */
-const busyMsMax = 50
-
-/** A source that consumes only while the federated queue has a use for messages. */
-class OnDemandSource implements Source, DemandListener {
-  readonly queue: QueueRecord
-  private readonly attempt: Attempt
-  private readonly consumer: Source
-  private readonly backlogMax: number
-  private sink: MessageSink | undefined
-  private isConsuming = false
-  private idleAt = 0
-
-  constructor(attempt: Attempt, queue: QueueRecord, consumer: Source, backlogMax: number) {
-    this.attempt = attempt
-    this.queue = queue
-    this.consumer = consumer
-    this.backlogMax = backlogMax
-  }
-
-  start(sink: MessageSink): void {
-    this.sink = sink
-  }
-
-  stop(): void {
-    if (this.isConsuming) this.consumer.stop()
-    this.isConsuming = false
-  }
-
-  settle(count: number, settlement: Settlement): void {
-    this.consumer.settle(count, settlement)
-  }
-
-  setPaused(isPaused: boolean): void {
-    this.consumer.setPaused(isPaused)
-  }
-
-  onDemand(demand: number): void {
-    const { attempt, sink } = this
-    if (sink === undefined || attempt.ending !== undefined) return
-    const now = attempt.host.now()
-    if (demand > 0) {
-      this.idleAt = now
-      if (!this.isConsuming) this.consumer.start(sink)
-      this.isConsuming = true
-    } else if (-demand >= this.backlogMax || now - this.idleAt > busyMsMax) this.stop()
   }
 }

@@ -64,7 +64,7 @@ export function addQueueHop(uri: string, queue: string): Transform {
     const added = [header([hop(message.redelivered, visits + 1), ...others])]
     if (hops.length === 0) {
       added.push([routeHeaders[0], textField(message.exchange())])
-      added.push([routeHeaders[1], textField(message.routingKey())])
+      added.push([routeHeaders[1], { type: 'S', value: message.routingKeyBytes() }])
     }
     const cc = fieldOf(headers, 'CC')
     if (cc !== undefined) added.push(['x-original-cc', cc])

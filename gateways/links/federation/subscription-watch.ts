@@ -1,6 +1,7 @@
 // MQTT subscriptions of QoS 0 are not among the declared bindings. The link of MQTT's exchange polls a shard
 // for their keys, so that it can bind them at its upstream too.
 
+import { topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import type { ExchangeRecord } from '../../../shared/topology/records.ts'
 import type { Attempt } from '../runtime/attempt.ts'
@@ -18,12 +19,12 @@ export function watchSubscriptions(
   const { host } = attempt
   const poll = (version: number): void => {
     if (attempt.ending !== undefined) return
-    const op = { op: 'subscriptionKeys', exchange: exchange.id, version } as const
+    const op = { op: 'subscriptionFilters', exchange: exchange.id, version } as const
     host.port.request(registryShard, op, {
       onReply: (answer) => {
         if (answer.error !== undefined) return attempt.fail(answer.error.text)
-        if (answer.version !== version) onKeys(answer.keys)
-        setTimeout(poll, intervalMs + answer.keys.length * msPerKey, answer.version).unref()
+        if (answer.version !== version) onKeys(answer.filters.map(topicToRoutingKey))
+        setTimeout(poll, intervalMs + answer.filters.length * msPerKey, answer.version).unref()
       },
     })
     host.flushSoon()

@@ -1,14 +1,13 @@
 // One of the two MQTT connections of a bridge. It connects and subscribes; relays (relay.ts) do the rest.
 
 import type { IConnectPacket, ISubscription, Packet } from 'mqtt-packet'
-import { generate } from 'mqtt-packet'
 import { Writer } from '../../../shared/bytes/writer.ts'
 import { hashedLengthMax } from '../../../shared/text-map.ts'
 import type { Version } from '../../mqtt/codec/constants.ts'
 import { PacketType, Reason } from '../../mqtt/codec/constants.ts'
 import { PacketDecoder } from '../../mqtt/codec/decoder.ts'
 import { ackSizeMax, writeAck } from '../../mqtt/codec/encoder.ts'
-import { parseOne } from '../../mqtt/codec/packets.ts'
+import { generatePacket, parseOne } from '../../mqtt/codec/packets.ts'
 import type { ClientProtocol, ClientSocket } from '../ends/client-socket.ts'
 import { connectTimeoutMs } from '../ends/dial.ts'
 
@@ -151,7 +150,7 @@ export class MqttClient implements ClientProtocol {
   }
 
   send(packet: Packet): void {
-    this.socket.write(generate(packet, { protocolVersion: this.version }))
+    this.socket.write(generatePacket(packet, this.version))
   }
 
   // HOT: once per message of QoS 1, three times with QoS 2

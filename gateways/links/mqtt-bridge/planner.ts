@@ -1,10 +1,11 @@
 // Which MQTT bridges are defined.
 
 import { readBridge } from '../../../shared/links/mqtt-bridge.ts'
+import { sessionName } from '../../../shared/message/mqtt-session-name.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
 import { bridgeQueue } from '../../../shared/topology/topology.ts'
 import type { LinkHost } from '../../host/link-host.ts'
-import { bridgeClientPrefix, sessionName, sessionQueue } from '../../mqtt/mapping/topic.ts'
+import { bridgeClientPrefix, sessionQueue } from '../../mqtt/mapping/topic.ts'
 import { Attempt } from '../runtime/attempt.ts'
 import type { LinkPlanner } from '../runtime/links.ts'
 import { connectLocal, MqttBridge } from './bridge.ts'

@@ -1,6 +1,7 @@
 // Moves messages from a source to a destination, and their settlements back. A message is copied only if it
 // has to wait.
 
+import { backoffMs } from '../../../shared/backoff.ts'
 import type { AckMode } from '../../../shared/links/keys.ts'
 import type { LinkStatus } from '../../../shared/links/status.ts'
 import type {
@@ -73,7 +74,8 @@ export class Forwarder implements MessageSink, DestinationEvents {
    */
   private probesLeft = 0
   private probe: LinkMessage | undefined
-  private retryMs = 0
+  /** How often in a row the destination has refused. */
+  private refusals = 0
   /** Nothing is sent before this time, because of the rate or a refusal. */
   private notBefore = 0
   private timer: NodeJS.Timeout | undefined
@@ -107,7 +109,7 @@ export class Forwarder implements MessageSink, DestinationEvents {
   }
 
   flow(): LinkStatus['flow'] {
-    if (this.retryMs > 0 || this.destination.isBlocked()) return 'blocked'
+    if (this.refusals > 0 || this.destination.isBlocked()) return 'blocked'
     return this.backlog.length > 0 && this.timer === undefined ? 'flow' : 'running'
   }
 
@@ -191,7 +193,7 @@ export class Forwarder implements MessageSink, DestinationEvents {
   // HOT: once per message
   private trySend(message: LinkMessage): boolean {
     if (this.sent - this.settled >= this.quota.left) return false
-    if ((this.intervalMs > 0 || this.retryMs > 0) && !this.isDue()) return false
+    if ((this.intervalMs > 0 || this.refusals > 0) && !this.isDue()) return false
     if (!this.destination.send(message)) return false
     this.notBefore += this.intervalMs
     // Without confirms, all messages of a turn are settled together at its end.
@@ -231,22 +233,22 @@ export class Forwarder implements MessageSink, DestinationEvents {
   private onRefused(count: number): void {
     if (this.probe === undefined) {
       this.probesLeft = Math.max(this.probesLeft, this.backlog.length) + count
-      this.retryMs = retryMsMin
+      this.refusals = 1
       this.settleAtSource(count, 'refused')
     } else {
       this.sent--
       this.backlog.unshift(this.probe)
       this.backlogBytes += costOf(this.probe)
-      this.retryMs = nextRetryMs(this.retryMs)
+      this.refusals++
     }
-    this.notBefore = this.owner.host.now() + this.retryMs
+    this.notBefore = this.owner.host.now() + retryMsAfter(this.refusals)
   }
 
   private onTaken(count: number, settlement: Settlement): void {
     if (this.probe !== undefined) this.probesLeft--
     if (settlement === 'accepted') this.forwarded += count
     else this.rejected += count
-    this.retryMs = 0
+    this.refusals = 0
     this.quota.left -= count
     // Otherwise the last acknowledgement would bring further messages, only to be requeued.
     if (this.quota.left === 0) this.source.stop()
@@ -285,9 +287,9 @@ export class Forwarder implements MessageSink, DestinationEvents {
   }
 }
 
-/** The wait after a refusal, given the last wait for the same message, or 0. */
-export function nextRetryMs(lastMs: number): number {
-  return Math.min(Math.max(2 * lastMs, retryMsMin), retryMsMax)
+/** The wait after so many refusals of one message. */
+export function retryMsAfter(refusals: number): number {
+  return backoffMs(retryMsMin, refusals - 1, retryMsMax)
 }
 
 function costOf(message: LinkMessage | null): number {

@@ -1,8 +1,12 @@
 // One link over its whole life: it is opened, and opened again after each failure, with exponential backoff.
 
 import { isDeepStrictEqual } from 'node:util'
+import { backoffMs } from '../../../shared/backoff.ts'
+import type { MigrationStep } from '../../../shared/links/migration.ts'
 import type { LinkKind, LinkStatus } from '../../../shared/links/status.ts'
+import { inCategory } from '../../../shared/log.ts'
 import type { JsonObject } from '../../../shared/message/json-table.ts'
+import { registryShard } from '../../../shared/placement.ts'
 import type { LinkHost } from '../../host/link-host.ts'
 import type { Traffic } from './attempt.ts'
 import { Attempt, FinalError, messageOf } from './attempt.ts'
@@ -31,6 +35,7 @@ export interface LinkTask {
   open(attempt: Attempt): Promise<void>
   /** Further fields of the status. */
   describe(): JsonObject
+  onStep?(step: MigrationStep): void
   /** An attempt has finished, and its ends are closed. */
   onFinished?(): void
   /** The link is no longer defined, and its ends are closed: deletes what brokers keep for it. */
@@ -38,7 +43,7 @@ export interface LinkTask {
 }
 
 /** The delay doubles three times, but backoff does not make it longer than a minute. */
-const backoffFactorMax = 8
+const doublingsMax = 3
 const backoffMsMax = 60_000
 /** A failure after this time of running counts as the first one again. */
 const healthyMs = 10_000
@@ -73,10 +78,12 @@ export class Link {
 
   /** It starts when `predecessor` resolves, so that the same link never runs twice. */
   constructor(host: LinkHost, id: string, plan: LinkPlan, predecessor: Promise<void> | undefined) {
-    this.host = host
+    this.host =
+      plan.kind === 'federation' ? { ...host, log: inCategory(host.log, plan.kind) } : host
     this.id = id
     this.plan = plan
     this.since = host.wall()
+    this.publishEvent('status', 'starting')
     try {
       if (plan.limitReached === undefined) this.task = plan.createTask()
       else this.onFailure(plan.limitReached)
@@ -105,6 +112,7 @@ export class Link {
     this.endDelay?.()
     await this.done
     const { host, plan, task } = this
+    if (ending === 'removed') this.publishEvent('removed')
     if (ending === 'removed' && task?.discard !== undefined) {
       await Attempt.once(host, `deleted ${plan.title}`, task.discard.bind(task))
     }
@@ -115,6 +123,12 @@ export class Link {
     this.failures = 0
     this.enter('starting')
     this.attempt?.end('stopped')
+    this.endDelay?.()
+  }
+
+  /** A link that waits to try again does so at once. */
+  take(step: MigrationStep): void {
+    this.task?.onStep?.(step)
     this.endDelay?.()
   }
 
@@ -205,9 +219,10 @@ export class Link {
   }
 
   private planRetry(baseMs: number): void {
-    const factor = Math.min(2 ** (this.failures - 1), backoffFactorMax)
+    const doublings = Math.min(this.failures - 1, doublingsMax)
     // Jitter keeps links that have failed together from connecting together.
-    const ms = Math.max(baseMs, Math.min(baseMs * factor, backoffMsMax)) * (1 + Math.random() / 5)
+    const ms =
+      Math.max(baseMs, backoffMs(baseMs, doublings, backoffMsMax)) * (1 + Math.random() / 5)
     this.retryAt = baseMs === 0 ? undefined : this.host.wall() + ms
   }
 
@@ -223,9 +238,25 @@ export class Link {
   }
 
   private enter(state: LinkStatus['state']): void {
-    if (state !== this.state) this.since = this.host.wall()
+    if (state !== this.state) {
+      this.since = this.host.wall()
+      this.publishEvent('status', state === 'failed' || state === 'finished' ? 'terminated' : state)
+    }
     this.state = state
     this.reason = undefined
+  }
+
+  /** It has neither a URI nor the reason of a failure, which are not for everybody who may read events. */
+  private publishEvent(what: 'status' | 'removed', status?: string): void {
+    const { host, plan } = this
+    const isShovel = plan.kind === 'shovel'
+    if (!host.settings['event_exchange.enabled'] || !(isShovel || plan.kind === 'federation'))
+      return
+    const key = `${isShovel ? 'shovel.worker' : 'federation.link'}.${what}`
+    const named = !isShovel && status === 'terminated' ? 'error' : status
+    const facts = { ...plan.identity, vhost: plan.vhost, status: named }
+    host.port.notify(registryShard, { op: 'publishEvent', key, facts })
+    host.flushSoon()
   }
 
   private sum(countOf: (forwarder: Traffic) => number): number {

@@ -139,7 +139,7 @@ export class Links {
     this.closing.set(key, closed)
   }
 
-  private answer({ links: kind, restart }: LinkQuestion): LinkStatus[] | null {
+  private answer({ links: kind, restart, step }: LinkQuestion): LinkStatus[] | null {
     if (!this.mirror.isWhole) return null
     // Whoever has just changed a definition should see its effect.
     if (this.timer !== undefined) this.reconcile()
@@ -147,6 +147,7 @@ export class Links {
       ({ plan }) => kind === 'all' || plan.kind === kind,
     )
     links.find(({ id }) => id === restart)?.restart()
+    if (step !== undefined) for (const link of links) link.take(step)
     return links.map((link) => link.status())
   }
 }

@@ -5,6 +5,8 @@ import { decodeUtf8Lossy } from '../../../shared/bytes/utf8.ts'
 import type { ByteView } from '../../../shared/bytes/view.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
 import { Writer } from '../../../shared/bytes/writer.ts'
+import { furtherKeysOf } from '../../../shared/message/further-keys.ts'
+import { hasPacketIdKey } from '../../../shared/message/native-part.ts'
 import type { BasicProperties } from '../../../shared/message/properties.ts'
 import {
   decodeHeader,
@@ -17,6 +19,7 @@ import { integerOf } from '../../../shared/message/value.ts'
 
 const nothing = viewOf(new Uint8Array(0))
 const scan = new PropertyScan()
+const deathKey = Buffer.from('x-death')
 const delayKey = Buffer.from('x-delay')
 const deliveryCountKey = Buffer.from('x-delivery-count')
 
@@ -61,6 +64,8 @@ export class Span {
 export class LinkMessage {
   /** Exchange and routing key: see `encodeRoute`. */
   readonly route: Span = new Span()
+  /** Only from a queue of this node: the keys of CC and BCC, behind their count. */
+  readonly keys: Span = new Span()
   /** What only AMQP 1.0 or MQTT can express, from the form byte on (shared/message/native-part.ts). */
   readonly native: Span = new Span()
   /** The properties of AMQP 0-9-1: see `encodeProperties`. */
@@ -74,6 +79,7 @@ export class LinkMessage {
     let from = at
     if (size > 0)
       for (let keys = view.getUint8(from++); keys > 0; keys--) from += 1 + view.getUint8(from)
+    this.keys.point(view, at, hasPacketIdKey(view.bytes, at, size) ? 0 : from - at)
     this.native.point(view, from, at + size - from)
   }
 
@@ -85,6 +91,16 @@ export class LinkMessage {
   routingKey(): string {
     const { at, size, view } = this.route
     return decodeUtf8Lossy(view.bytes, at + 2 + view.getUint8(at), at + size)
+  }
+
+  /** A routing key need not be UTF-8. */
+  routingKeyBytes(): Uint8Array {
+    const { at, size, view } = this.route
+    return view.bytes.subarray(at + 2 + view.getUint8(at), at + size)
+  }
+
+  furtherKeys(): readonly string[] {
+    return furtherKeysOf(this.keys.view.bytes, this.keys.at, this.keys.size)
   }
 
   properties(): BasicProperties {
@@ -106,14 +122,18 @@ export class LinkMessage {
     return this.header(delayKey) !== undefined
   }
 
-  private header(key: Uint8Array): FieldValue | undefined {
+  hasDied(): boolean {
+    return this.header(deathKey) !== undefined
+  }
+
+  header(key: Uint8Array): FieldValue | undefined {
     const { at, size, view } = this.props
     scan.scanView(view, at, size)
     return decodeHeader(scan, view.bytes, key)
   }
 
   size(): number {
-    return this.route.size + this.native.size + this.props.size + this.body.size
+    return this.route.size + this.keys.size + this.native.size + this.props.size + this.body.size
   }
 
   /** The same message in memory of its own. */
@@ -121,7 +141,7 @@ export class LinkMessage {
     const copy = new LinkMessage()
     const memory = viewOf(Buffer.allocUnsafe(this.size()))
     let at = 0
-    for (const part of ['route', 'native', 'props', 'body'] as const) {
+    for (const part of ['route', 'keys', 'native', 'props', 'body'] as const) {
       copy[part].point(memory, at, this[part].size)
       at = this[part].copyTo(memory, at)
     }

@@ -6,12 +6,14 @@ import type { Replies } from '../../../shared/bus/replies.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import type { LinkHost } from '../../host/link-host.ts'
 
+export type RowHost = Pick<LinkHost, 'port' | 'flushSoon'>
+
 export class StoredRow<Row extends object> {
-  private readonly host: LinkHost
+  private readonly host: RowHost
   private readonly table: string
   private readonly key: Buffer
 
-  constructor(host: LinkHost, table: string, key: string) {
+  constructor(host: RowHost, table: string, key: string) {
     this.host = host
     this.table = table
     this.key = Buffer.from(key)

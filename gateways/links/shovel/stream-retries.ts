@@ -4,7 +4,7 @@
 import { ConfirmOrder } from '../runtime/confirm-order.ts'
 import type { Destination, DestinationEvents, Settlement, Transform } from '../runtime/ends.ts'
 import type { ForwarderOwner } from '../runtime/forwarder.ts'
-import { nextRetryMs } from '../runtime/forwarder.ts'
+import { retryMsAfter } from '../runtime/forwarder.ts'
 import type { LinkMessage } from '../runtime/message.ts'
 import { hasOffset } from './stream-place.ts'
 
@@ -28,7 +28,7 @@ export class StreamRetries implements Destination, DestinationEvents {
   private readonly refused: Kept[] = []
   private keptBytes = 0
   /** It is 0 unless the last answer was a refusal. */
-  private retryMs = 0
+  private refusals = 0
   private isRetryOut = false
   private timer: NodeJS.Timeout | undefined
 
@@ -65,7 +65,7 @@ export class StreamRetries implements Destination, DestinationEvents {
   }
 
   isBlocked(): boolean {
-    return this.retryMs > 0 || this.destination.isBlocked()
+    return this.refusals > 0 || this.destination.isBlocked()
   }
 
   onSettled(count: number, settlement: Settlement): void {
@@ -94,18 +94,18 @@ export class StreamRetries implements Destination, DestinationEvents {
   private onRefused(answered: readonly Kept[]): void {
     if (this.isRetryOut) this.refused.unshift(...answered)
     else for (const kept of answered) this.refused.push(kept)
-    this.retryMs = nextRetryMs(this.isRetryOut ? this.retryMs : 0)
+    this.refusals = this.isRetryOut ? this.refusals + 1 : 1
     this.timer ??= setTimeout(() => {
       this.timer = undefined
       this.onReady()
-    }, this.retryMs)
+    }, retryMsAfter(this.refusals))
   }
 
   /** Messages that are on their way together have consecutive numbers, since a retry goes alone. */
   private onTaken(answered: readonly Kept[], settlement: Settlement): void {
     const first = answered[0]?.sequence ?? 0
     for (const { message } of answered) this.keptBytes -= message.size()
-    this.retryMs = 0
+    this.refusals = 0
     this.order.settle(first, first + answered.length - 1, settlement)
   }
 }

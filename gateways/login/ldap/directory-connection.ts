@@ -5,12 +5,11 @@ import { connect, isIP } from 'node:net'
 import type { ConnectionOptions, TLSSocket } from 'node:tls'
 import type { Entry, SearchOptions } from 'ldapts'
 import { BerReader, Client, EqualityFilter, OrFilter, ProtocolOperation } from 'ldapts'
-import { connectTls } from '../../host/outgoing-tls.ts'
+import { connectTls } from '../../host/tls/outgoing-tls.ts'
 import type { Denial, LdapBind } from '../backend.ts'
 import type { CurrentTls } from '../client-tls.ts'
 import { serverLookup as lookup } from '../server-lookup.ts'
 import { hasCode, limitCodes, noEntryCodes, refusalOf } from './result-codes.ts'
-import { makeReaderStrict } from './strict-reader.ts'
 
 export interface DirectoryServer {
   readonly host: string
@@ -27,8 +26,6 @@ const noAttributes = ['1.1']
 const answerBytesMax = 4 * 1024 * 1024
 /** The result code of a bind lies within so many bytes. */
 const headBytes = 32
-
-makeReaderStrict()
 
 export class DirectoryConnection {
   private readonly server: DirectoryServer

@@ -76,7 +76,7 @@ class Verifier {
     this.scopes = new ScopeReader(config)
     this.nameClaims = [...config['auth_oauth2.preferred_username_claims'], 'sub', 'client_id']
     this.options = {
-      requiredClaims: ['exp'],
+      requiredClaims: config['auth_oauth2.require_exp'] ? ['exp'] : [],
       clockTolerance: clockSkewSeconds,
       ...(algorithms.length > 0 && { algorithms }),
     }
@@ -100,17 +100,15 @@ class Verifier {
     return typeof claim === 'string' && keys.provider.callsItself(claim)
   }
 
-  private accountOf(claims: JWTPayload): Account | Denial {
+  private accountOf(claims: JWTPayload): Account {
     const user = this.nameClaims
       .map((name) => claims[name])
       .find((name) => typeof name === 'string' && name !== '')
-    if (typeof user !== 'string')
-      return { refused: `the token has none of the claims ${this.nameClaims.join(', ')}` }
     return {
-      user,
+      user: typeof user === 'string' ? user : 'unknown',
       resourceServer: this.id,
       ...this.scopes.read(claims),
-      expiresAt: (claims.exp ?? 0) * 1000,
+      ...(claims.exp !== undefined && { expiresAt: claims.exp * 1000 }),
     }
   }
 }

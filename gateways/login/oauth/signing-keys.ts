@@ -86,9 +86,7 @@ export class SigningKeys {
     await sleep(Math.max(0, this.triedAt + cooldownMs - performance.now()))
     try {
       const url = await this.provider.endpoint('jwks_uri')
-      this.keySet = createLocalJWKSet(
-        (await this.provider.request(url)) as unknown as JSONWebKeySet,
-      )
+      this.keySet = keySetOf((await this.provider.request(url)) as unknown as JSONWebKeySet)
       return this.keySet
     } catch (error) {
       throw new KeysUnavailable(
@@ -96,4 +94,22 @@ export class SigningKeys {
       )
     }
   }
+}
+
+/** If several keys fit a token without `kid`, it gets the last key that has none either, as in RabbitMQ. */
+function keySetOf(set: JSONWebKeySet): KeySet {
+  const all = createLocalJWKSet(set)
+  const unnamed = createLocalJWKSet({
+    keys: set.keys.filter(({ kid }) => kid === undefined).slice(-1),
+  })
+  return (header) =>
+    all(header).catch((error: unknown) => {
+      if (header.kid !== undefined || !(error instanceof errors.JWKSMultipleMatchingKeys))
+        throw error
+      return unnamed(header).catch(() => {
+        throw new errors.JWKSNoMatchingKey(
+          'it has no "kid", and several keys fit: name one in auth_oauth2.default_key',
+        )
+      })
+    })
 }

@@ -1,6 +1,7 @@
 // Parses and generates rare packets with the library mqtt-packet, after a check of our own.
 
 import { Buffer } from 'node:buffer'
+import type * as MqttPacket from 'mqtt-packet'
 import type {
   IConnackPacket,
   IConnectPacket,
@@ -10,7 +11,7 @@ import type {
   IUnsubackPacket,
   Packet,
 } from 'mqtt-packet'
-import { generate, parser, writeToStream } from 'mqtt-packet'
+import { lateLibrary } from '../../../shared/system/late-library.ts'
 import type { Version } from './constants.ts'
 import { PacketType } from './constants.ts'
 import type { PacketDecoder } from './decoder.ts'
@@ -19,8 +20,7 @@ import type { FilterPacket } from './filter-packet.ts'
 import { parseFilterPacket } from './filter-packet.ts'
 import { checkConnect, checkPacket } from './packet-check.ts'
 
-// Otherwise the first packet of a thread makes the library allocate a buffer for each of 65,536 numbers.
-writeToStream.cacheNumbers = false
+const mqttPacket = lateLibrary<typeof MqttPacket>('mqtt-packet')
 
 export type ConnectPacket = IConnectPacket & { readonly bridgeMode?: boolean }
 export type DisconnectPacket = IDisconnectPacket
@@ -61,14 +61,17 @@ export function parsePacket(decoder: PacketDecoder): FilterPacket | OtherPacket 
 }
 
 /** Generates the bytes of a packet. */
-export function generatePacket(packet: ServerPacket, version: Version): Buffer {
+export function generatePacket(packet: Packet, version: Version): Buffer {
+  const { generate, writeToStream } = mqttPacket()
+  // Otherwise the first packet of a thread makes the library allocate a buffer for each of 65,536 numbers.
+  writeToStream.cacheNumbers = false
   return generate(packet, { protocolVersion: version })
 }
 
 /** Parses the packet that the decoder stands at, without the checks for what a client may send. */
 export function parseOne(decoder: PacketDecoder, version: Version | undefined): Packet {
   const { bytes, packetAt, packetEnd } = decoder
-  const parsing = parser(version === undefined ? {} : { protocolVersion: version })
+  const parsing = mqttPacket().parser(version === undefined ? {} : { protocolVersion: version })
   let packet: Packet | undefined
   let failure: unknown
   parsing.on('packet', (parsed) => {

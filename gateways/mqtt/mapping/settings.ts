@@ -1,5 +1,9 @@
 // The settings of MQTT. They are read once for each gateway thread.
 
+import type { Limit } from '../../../shared/limit-names.ts'
+import { ownLimit } from '../../../shared/limit-names.ts'
+import type { IncomingInterceptor } from '../../bus/incoming-interceptor.ts'
+import { incomingInterceptorOf } from '../../bus/incoming-interceptor.ts'
 import type { Values } from '../../host/setting-lookup.ts'
 import { flag, integer, text } from '../../host/setting-lookup.ts'
 
@@ -13,6 +17,7 @@ export interface MqttSettings {
   /** Into how many groups a cluster divides its shards. */
   readonly leaders: number
   readonly failureTimeoutMs: number
+  readonly connectionLimit: Limit | undefined
   readonly loginTimeoutMs: number
   readonly packetSizeUnauthenticated: number
   readonly packetSizeAuthenticated: number
@@ -40,6 +45,7 @@ export interface MqttSettings {
   readonly banMs: number
   readonly sysIntervalMs: number
   readonly version: string
+  readonly interceptor: IncomingInterceptor | undefined
 }
 
 /** Reads the settings. One that is missing or of the wrong type has its default. */
@@ -52,6 +58,7 @@ export function readSettings(values: Values): MqttSettings {
     exchange: text(values, 'mqtt.exchange'),
     failureTimeoutMs: integer(values, 'cluster.failure_timeout'),
     leaders: integer(values, 'cluster.leaders'),
+    connectionLimit: ownLimit(values, 'mqtt.max_connections'),
     loginTimeoutMs: integer(values, 'mqtt.login_timeout'),
     packetSizeUnauthenticated: integer(values, 'mqtt.max_packet_size_unauthenticated'),
     packetSizeAuthenticated: integer(values, 'mqtt.max_packet_size_authenticated'),
@@ -74,5 +81,6 @@ export function readSettings(values: Values): MqttSettings {
     banMs: integer(values, 'mqtt.ban_time'),
     sysIntervalMs: integer(values, 'mqtt.sys_interval'),
     version: text(values, 'product.version'),
+    interceptor: incomingInterceptorOf(values, 'mqtt'),
   }
 }

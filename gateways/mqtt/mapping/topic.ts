@@ -32,23 +32,6 @@ export function sharedParts(filter: string): SharedFilter | 'malformed' | undefi
   return { group, filter: rest }
 }
 
-/**
- * The name of a client's session: its client id. If that is too long for the names of queues or has line
- * breaks, it is cut, and a digest tells it apart from others.
- */
-export function sessionName(clientId: string): string {
-  if (utf8Size(clientId) <= sessionNameMax && !lineBreak.test(clientId)) return clientId
-  const bytes = Buffer.from(clientId)
-  const digest = createHash('sha256').update(bytes).digest('hex')
-  let end = sessionNameMax - 1 - digest.length
-  while (isInsideCharacter(bytes[end])) end--
-  return `${bytes.toString('utf8', 0, end).split(lineBreak, 1)[0]}~${digest}`
-}
-
-function isInsideCharacter(byte: number | undefined): boolean {
-  return byte !== undefined && (byte & 0xc0) === 0x80
-}
-
 /** The queue for a session's messages of QoS 1 and 2. RabbitMQ gives it the same name. */
 export function sessionQueue(session: string): string {
   return `mqtt-subscription-${session}qos1`
@@ -128,5 +111,3 @@ export function matches(filter: string, topic: string): boolean {
 const sharePrefix = '$share/'
 /** How many names are tried until every shard has a queue. */
 const suffixMax = 100_000
-/** The longest name of a session, in bytes. It leaves room for what the names of its queues add. */
-const sessionNameMax = queueNameMax - 'mqtt-subscription-given-99999'.length

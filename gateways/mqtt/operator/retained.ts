@@ -1,4 +1,4 @@
-// Lists, shows and deletes retained messages for operators.
+// Lists, shows, stores and deletes retained messages for operators.
 
 import { Buffer } from 'node:buffer'
 import { hash } from 'node:crypto'
@@ -6,6 +6,7 @@ import { decodeProperties } from '../../../shared/message/properties.ts'
 import type {
   RetainedFacts,
   RetainedMessages,
+  RetainedPacket,
   RetainedSummary,
   VhostName,
   WholeRetained,
@@ -15,7 +16,15 @@ import { PropertyScan } from '../codec/property-scan.ts'
 import { basicProperties } from '../mapping/property-mapping.ts'
 import { keysToPermit } from '../mapping/topic-head.ts'
 import type { KeyValueClient, RowHead } from '../session/key-value-client.ts'
-import { hasExpired, headBytes, keyOf, readRetained, table } from '../session/retained-store.ts'
+import type { RetainedMessage } from '../session/retained-store.ts'
+import {
+  hasExpired,
+  headBytes,
+  keyOf,
+  readRetained,
+  rowOf,
+  table,
+} from '../session/retained-store.ts'
 import { ask, pagesOf } from './asking.ts'
 
 /** The shard that passes a page on takes about a millisecond for it. */
@@ -69,13 +78,19 @@ export class StoredRetained implements RetainedMessages {
     return { qos, expiresAt, payload, payloadBytes: row.size - payloadAt }
   }
 
-  async read({ id }: VhostName, topic: string): Promise<WholeRetained | undefined> {
+  async packetOf({ id }: VhostName, topic: string): Promise<RetainedMessage | undefined> {
     const value = await ask<Uint8Array | undefined>(this.host, (done) =>
       this.store.get(table, keyOf(id, topic), done),
     )
     const message = value && readRetained(value)
     // In a key, a zero byte is the same as a slash.
     if (message?.topic !== topic || hasExpired(message.bytes, this.host.wall())) return undefined
+    return message
+  }
+
+  async read(vhost: VhostName, topic: string): Promise<WholeRetained | undefined> {
+    const message = await this.packetOf(vhost, topic)
+    if (message === undefined) return undefined
     const { bytes, expiresAt, payload, properties, qos } = message
     const scan = new PropertyScan()
     scan.scan(properties, 0, properties.length)
@@ -94,8 +109,22 @@ export class StoredRetained implements RetainedMessages {
     const key = keyOf(id, topic)
     return ask(this.host, (done) => {
       if (version === undefined) this.store.write(table, key, null, done)
-      else this.store.deleteIfDigest(table, key, Buffer.from(version, 'hex'), done)
+      else this.store.writeIfDigest(table, [key, null], Buffer.from(version, 'hex'), done)
     })
+  }
+
+  async replace(
+    { id }: VhostName,
+    topic: string,
+    version: string | undefined,
+    message: RetainedPacket | undefined,
+  ): Promise<string | undefined> {
+    const value = message === undefined ? null : rowOf(topic, message)
+    const digest = Buffer.from(version ?? hash('sha256', ''), 'hex')
+    await ask(this.host, (done) =>
+      this.store.writeIfDigest(table, [keyOf(id, topic), value], digest, done),
+    )
+    return value === null ? undefined : hash('sha256', value)
   }
 
   private async topicOfRow(key: Buffer): Promise<string | undefined> {

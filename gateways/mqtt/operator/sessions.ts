@@ -1,18 +1,23 @@
-// Lists, shows and ends the stored sessions of clients for operators.
+// Lists, shows, stores and ends the stored sessions of clients for operators.
 
 import type { Refusal } from '../../../shared/errors.ts'
+import { sessionName } from '../../../shared/message/mqtt-session-name.ts'
 import { nodeUser } from '../../../shared/topology/permissions.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
 import { subscriptionPart } from '../../bus/subscription-part.ts'
-import type { HttpHost } from '../../host/http-app.ts'
 import type {
   MqttSessions,
+  MqttStateHost,
+  SessionClaim,
   SessionContent,
   SessionPresence,
+  SessionState,
   SessionSummary,
   VhostName,
 } from '../../host/mqtt-state.ts'
-import { directQueue, givenQueues, sessionName, sessionQueue } from '../mapping/topic.ts'
+import type { MqttSettings } from '../mapping/settings.ts'
+import { readSettings } from '../mapping/settings.ts'
+import { directQueue, givenQueues, sessionQueue } from '../mapping/topic.ts'
 import { AbsentClient, busHostOf } from '../session/absent-client.ts'
 import { describeSubscription } from '../session/client-facts.ts'
 import type { SessionRecord, StoredSession } from '../session/session-record.ts'
@@ -22,18 +27,22 @@ import type { Subscription } from '../session/subscription.ts'
 import type { MqttThread } from '../session/thread.ts'
 import type { StoredWill } from '../session/will-rows.ts'
 import { ask, pagesOf } from './asking.ts'
+import { importSession } from './session-import.ts'
 
 /** Parsing the records of a page takes about two milliseconds. */
 const pageBytes = 256 * 1024
 
 export class StoredSessions implements MqttSessions {
   readonly nameOf: (clientId: string) => string = sessionName
-  private readonly host: HttpHost
+  private readonly host: MqttStateHost
   private readonly thread: MqttThread
+  /** The thread of links has other ones, for its bridges. */
+  private readonly settings: MqttSettings
 
-  constructor(host: HttpHost, thread: MqttThread) {
+  constructor(host: MqttStateHost, thread: MqttThread) {
     this.host = host
     this.thread = thread
+    this.settings = readSettings(host.settings)
   }
 
   queueNames(session: string): readonly [string, string] {
@@ -70,14 +79,61 @@ export class StoredSessions implements MqttSessions {
     }
   }
 
-  async end(
+  async stateOf(vhost: VhostName, session: string): Promise<SessionState | undefined> {
+    const record = await this.loadRecord(vhost.id, session)
+    const summary = record && this.summaryOf(session, record)
+    if (record === undefined || summary === undefined) return undefined
+    const rows = new SessionRows(this.thread.store, vhost.id, session)
+    const subscriptions = await ask<readonly Subscription[]>(this.host, (done) =>
+      rows.loadSubscriptions(done),
+    )
+    return { ...summary, hasQueue: record.queue, subscriptions }
+  }
+
+  put(
+    vhost: VhostName,
+    session: string,
+    state: SessionState,
+    claim: SessionClaim,
+  ): Promise<'stored' | 'connected' | Refusal> {
+    const { host, thread } = this
+    return this.actFor(vhost, session, async (client) => {
+      const { bus } = client
+      if (claim === 'takeOver') {
+        await ask(host, (done) => bus.takeClientId(session, done))
+        const will = await this.loadWill(vhost.id, session)
+        if (will !== undefined) thread.sessionEnds.wills.cancel(bus, will)
+      } else if (claim === 'ifFree') {
+        if (!(await ask<boolean>(host, (done) => bus.takeFreeClientId(session, done))))
+          return 'connected'
+      }
+      return (await importSession(host, thread, client, state)) ?? 'stored'
+    })
+  }
+
+  end(
     vhost: VhostName,
     session: string,
     expected: SessionPresence,
   ): Promise<'ended' | 'changed' | Refusal> {
-    const { host, thread } = this
+    return this.actFor(vhost, session, async (client) => {
+      const { bus } = client
+      if (bus.vhostId !== vhost.id || !(await this.takeClientId(bus, session, expected)))
+        return 'changed'
+      const record = await this.loadRecord(vhost.id, session)
+      if ('leftAt' in expected && record?.leftAt !== expected.leftAt) return 'changed'
+      return (await this.discard(client, record)) ?? 'ended'
+    })
+  }
+
+  private async actFor<T extends string>(
+    vhost: VhostName,
+    session: string,
+    act: (client: AbsentClient) => Promise<T | Refusal>,
+  ): Promise<T | Refusal> {
+    const { host, settings, thread } = this
     const name = { user: nodeUser, vhost: vhost.name, clientId: session }
-    const client = new AbsentClient(busHostOf(host.port, host), thread.settings, name)
+    const client = new AbsentClient(busHostOf(host.port, host), settings, name)
     const { bus } = client
     const refusal = await ask<Refusal | undefined>(host, (done) => client.open(done))
     if (refusal !== undefined) return refusal
@@ -87,11 +143,7 @@ export class StoredSessions implements MqttSessions {
       return !bus.closed
     })
     try {
-      if (bus.vhostId !== vhost.id || !(await this.takeClientId(bus, session, expected)))
-        return 'changed'
-      const record = await this.loadRecord(vhost.id, session)
-      if ('leftAt' in expected && record?.leftAt !== expected.leftAt) return 'changed'
-      return (await this.discard(client, record)) ?? 'ended'
+      return await act(client)
     } finally {
       await ask(host, (done) => thread.store.closeAfterWrites(bus, done))
     }
@@ -124,8 +176,6 @@ export class StoredSessions implements MqttSessions {
         sessionEnds.end(bus, owner, record, done),
       )
       if (refusal !== undefined) return refusal
-      if (record.willAt > 0)
-        await ask(host, (done) => sessionEnds.takeWill(owner, record.willAt, done))
     }
     const will = await this.loadWill(bus.vhostId, session)
     if (will !== undefined) await ask(host, (done) => sessionEnds.wills.publish(bus, will, done))

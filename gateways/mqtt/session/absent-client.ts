@@ -3,13 +3,13 @@
 
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import type { Refusal } from '../../../shared/errors.ts'
+import { sessionName } from '../../../shared/message/mqtt-session-name.ts'
 import { BusChannel } from '../../bus/bus-channel.ts'
 import { BusConnection } from '../../bus/bus-connection.ts'
 import type { BusHost } from '../../bus/bus-host.ts'
 import type { Clock } from '../../host/protocol.ts'
 import { publisherHash } from '../mapping/native-form.ts'
 import type { MqttSettings } from '../mapping/settings.ts'
-import { sessionName } from '../mapping/topic.ts'
 import type { Source } from './publishing.ts'
 import type { SessionUser } from './session-user.ts'
 

@@ -47,10 +47,10 @@ export function describeSubscription(
   session: string,
   subscription: Subscription,
 ): MqttSubscriptionFacts {
-  const { filter, name, noLocal, qos, retainAsPublished, shared } = subscription
+  const { filter, id, name, noLocal, qos, retainAsPublished, shared } = subscription
   const ownQueue = qos > 0 && !isOwnTopic(name) ? sessionQueue(session) : undefined
   const queue = shared === undefined ? ownQueue : sharedQueue(shared)
-  return { name, filter, qos, noLocal, retainAsPublished, queue }
+  return { name, filter, qos, noLocal, retainAsPublished, id, queue }
 }
 
 /** As RabbitMQ writes them. */

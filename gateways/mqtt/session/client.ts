@@ -68,6 +68,10 @@ export class Client {
   onRetainedOvertaken: ((topic: string) => void) | undefined = undefined
   /** The permissions have changed, and the subscriptions were not checked since. */
   isAccessInDoubt = false
+  /** Whether its vhost was being migrated when it last asked. */
+  isMigrating = false
+  /** Is called whenever the host resumes the connection. */
+  onResumed: (() => void) | undefined = undefined
   private channel: BusChannel | undefined
   private aliases: Map<string, number> | undefined
   /** Bytes of QoS 0 messages that were written since the outbox was last given to the socket. */

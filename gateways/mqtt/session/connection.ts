@@ -140,6 +140,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   }
 
   resume(): void {
+    this.client.onResumed?.()
     const ended = this.client.bus.resume()
     // The client could not be heard while its socket was not read, so its keep-alive time begins
     // anew.
@@ -435,6 +436,8 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     const outbound = new Outbound(client, view, rows)
     const retained = new RetainedFeed(client, outbound, rows, thread)
     const subscribing = new Subscribing(client, deliveries.in(vhost), outbound, retained, rows, {
+      beforeChange: () => thread.notes.find(client, vhost),
+      onChanged: (names, done) => thread.notes.onChanged(client, names, this.isResumed, done),
       beforeQueue: (done) => this.changeRecord({ mayHaveQueue: true }, done),
       onQueue: (done) => this.changeRecord({ queue: true }, done),
       onSharedLeft: (left, done) => thread.sharedQueues.deleteAbandoned(client.bus, [left], done),
@@ -458,7 +461,6 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
       vhost,
       expirySeconds: client.expirySeconds,
       leftAt: 0,
-      willAt: 0,
       endAt: 0,
       sentTo: 0,
       queue: resumed?.queue === true,
@@ -472,8 +474,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     this.delayedWill = undefined
     // The CONNACK waits for reads of the store, which are answered behind this write.
     this.will?.store(() => undefined)
-    sessionEnds.cancel(ownerOf(client), resumed.willAt, 0)
-    rows.save(this.record, () => sessionEnds.cancel(ownerOf(client), 0, resumed.endAt))
+    rows.save(this.record, () => sessionEnds.cancelEnd(ownerOf(client), resumed.endAt))
     subscribing.resume(subscriptions, resumed, () => {
       if (!this.wanted) return
       if (!resumed.received) return this.loadInflight(parts)

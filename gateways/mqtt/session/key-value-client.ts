@@ -121,9 +121,9 @@ export class KeyValueClient {
     this.port.request(registryShard, op, { onReply: () => undefined })
   }
 
-  /** Deletes a row if its value still has this SHA-256. */
-  deleteIfDigest(table: string, key: Uint8Array, digest: Uint8Array, done: () => void): void {
-    const rows: Row[] = [[key, null]]
+  /** Writes or deletes a row if its value still has this SHA-256. One that is missing counts as empty. */
+  writeIfDigest(table: string, row: Row, digest: Uint8Array, done: () => void): void {
+    const rows = [row]
     const op = {
       op: 'keyValueWrite',
       table,
@@ -190,14 +190,13 @@ export class KeyValueClient {
     const op = { op: 'keyValueScan', table, prefix, filter, after, bytesMax } as const
     const valueBytesMax = Math.max(largeValueBytes, bytesMax)
     this.read<'keyValueScan'>({ ...op, valueBytesMax }, (page) => {
-      const { isTooLarge, largeKey, largeVersion: version, next, rows } = page
+      const { largeKey, largeVersion: version, next, rows } = page
       if (largeKey !== undefined) {
         this.largeValues.get(table, Buffer.concat([prefix, largeKey]), {
           version,
           done: (value) => done(value === undefined ? [] : [[largeKey, value]], next),
         })
-      } else if (isTooLarge) this.read<'keyValueScan'>(op, (whole) => done(whole.rows, whole.next))
-      else done(rows, next)
+      } else done(rows, next)
     })
   }
 

@@ -6,6 +6,7 @@
 import { randomUUID } from 'node:crypto'
 import { forAll } from '../../../shared/countdown.ts'
 import type { Refusal } from '../../../shared/errors.ts'
+import { sessionName } from '../../../shared/message/mqtt-session-name.ts'
 import { groupOfShard, registryGroup } from '../../../shared/placement.ts'
 import { nodeUser } from '../../../shared/topology/permissions.ts'
 import { chargeMemory } from '../../bus/connection-allowance.ts'
@@ -14,10 +15,11 @@ import { Reason, Version as Versions } from '../codec/constants.ts'
 import type { Connect } from '../codec/packets.ts'
 import { publisherHash } from '../mapping/native-form.ts'
 import { codeOf } from '../mapping/refusal-code.ts'
-import { bridgeClientPrefix, sessionName, sessionQueue } from '../mapping/topic.ts'
+import { bridgeClientPrefix, sessionQueue } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
 import type { KeyValueClient } from './key-value-client.ts'
 import { GuardedStore } from './key-value-client.ts'
+import type { MigrationNotes } from './migration-notes.ts'
 import type { SessionEnds, SessionOwner } from './session-ends.ts'
 import type { SessionRecord } from './session-record.ts'
 import { forEver, hasExpired } from './session-record.ts'
@@ -48,6 +50,7 @@ export interface LoginContext {
   readonly vhosts: VhostChoice
   readonly store: KeyValueClient
   readonly sessionEnds: SessionEnds
+  readonly notes: MigrationNotes
 }
 
 const protocolNames = {
@@ -62,6 +65,8 @@ export class Login {
   private readonly owner: LoginOwner
   private readonly connect: Connect
   private clean: boolean
+  /** The old broker of a migration may have a session, and could not be asked. */
+  private isInDoubt = false
   /** What an earlier connection has left. */
   private earlierWill: StoredWill | undefined
 
@@ -186,18 +191,29 @@ export class Login {
     const { client } = this
     const { bus, clientId, host, session } = client
     const protocol = protocolNames[client.version]
-    const takeClientId = (): void => bus.takeClientId(session, () => this.findSession())
-    bus.open({ vhost, clientId, name: host.peer.name, protocol }, ({ error }) => {
+    const takeClientId = (): void => bus.takeClientId(session, () => this.awaitMigration())
+    this.context.notes.find(client, vhost)
+    const limit = host.peer.bridgeVhost === undefined ? client.settings.connectionLimit : undefined
+    bus.open({ vhost, clientId, name: host.peer.name, protocol, limit }, ({ error }) => {
       if (error !== undefined) this.refuse(error, error.text)
       else if (bus.external !== undefined) takeClientId()
     })
-    // This request follows the first one in the same ring, so both together take one round trip.
+    // All these requests go through the same ring, so together they take one round trip.
     if (bus.external === undefined) takeClientId()
   }
 
   private refuse(error: Refusal, text: string): void {
     const code = codeOf(error)
     this.owner.onLoginRefused(code, text, code === Reason.badUserOrPassword)
+  }
+
+  /** A migration brings the session from the old broker. */
+  private awaitMigration(): void {
+    if (!this.client.isMigrating || this.clean) return this.findSession()
+    this.context.notes.ask(this.client, { kind: 'arrives' }, (isAnswered) => {
+      this.isInDoubt = !isAnswered
+      if (this.owner.wanted) this.findSession()
+    })
   }
 
   private findSession(): void {
@@ -222,23 +238,25 @@ export class Login {
   }
 
   private onSession(rows: SessionRows, record: SessionRecord | undefined): void {
+    const isOver = record === undefined || hasExpired(record, this.client.host.wall())
+    if (isOver && this.isInDoubt) {
+      const text = 'the old broker of the migration may have its session, and does not answer'
+      return this.owner.onLoginRefused(Reason.serverUnavailable, text, false)
+    }
+    if (this.clean && this.client.isMigrating) this.endOnOldBroker()
     if (record === undefined) return this.accept(rows, undefined)
-    if (hasExpired(record, this.client.host.wall())) return this.discard(rows, record)
+    if (isOver) return this.discard(rows, record)
     if (this.clean) return this.discardIfPermitted(rows, record)
-    this.afterOverdueWill(record, () => {
-      if (record.queue) this.checkQueue(rows, record)
-      else this.accept(rows, record)
-    })
+    if (record.queue) this.checkQueue(rows, record)
+    else this.accept(rows, record)
   }
 
-  /** A client that comes back too late must not cancel a will only because no gateway has got to it yet. */
-  private afterOverdueWill({ willAt }: SessionRecord, goOn: () => void): void {
-    const { client, owner } = this
-    if (willAt === 0 || willAt > client.host.wall()) return goOn()
-    const done = (): void => {
-      if (owner.wanted) client.bus.guard(goOn)
-    }
-    this.context.sessionEnds.takeWill(ownerOf(client), willAt, done)
+  private endOnOldBroker(): void {
+    const { client } = this
+    const name = sessionQueue(client.session)
+    firstRefusal(client, [{ kind: 'queue', name, access: 'configure' }], (refusal) => {
+      if (refusal === undefined) this.context.notes.tell(client, { kind: 'ends' })
+    })
   }
 
   /** A will that is due, or whose session has ended, comes before all that the client publishes from now on. */
@@ -305,18 +323,10 @@ export class Login {
   /** Ends the earlier session. Its will is published now, without waiting for its delay. */
   private discard(rows: SessionRows, record: SessionRecord): void {
     const { client, owner } = this
-    const { sessionEnds } = this.context
-    const of = ownerOf(client)
-    // The CONNACK waits for the will too, so that it comes before what the client publishes next.
-    let stepsLeft = record.willAt > 0 ? 2 : 1
-    const onStepDone = (): void => {
-      if (--stepsLeft === 0 && owner.wanted) this.accept(rows, undefined)
-    }
-    if (record.willAt > 0)
-      sessionEnds.takeWill(of, record.willAt, () => client.bus.guard(onStepDone))
-    sessionEnds.end(client.bus, of, record, (refusal) => {
-      if (refusal === undefined) onStepDone()
-      else if (owner.wanted) this.refuse(refusal, refusal.text)
+    this.context.sessionEnds.end(client.bus, ownerOf(client), record, (refusal) => {
+      if (!owner.wanted) return
+      if (refusal === undefined) this.accept(rows, undefined)
+      else this.refuse(refusal, refusal.text)
     })
   }
 }

@@ -4,6 +4,7 @@
 import { Buffer } from 'node:buffer'
 import type { GatewayPort } from '../../../shared/bus/gateway-port.ts'
 import { EntryForm } from '../../../shared/bus/wire.ts'
+import { isUtf8 } from '../../../shared/bytes/utf8.ts'
 import { expirationOf } from '../../../shared/message/expiration.ts'
 import { hasPacketIdKey, isFolded, NativePart } from '../../../shared/message/native-part.ts'
 import { PropertyScan } from '../../../shared/message/properties.ts'
@@ -205,7 +206,7 @@ export class MessageView {
     this.topicBytes = scratch
     this.topicAt = 0
     this.topicSize = keySize
-    this.hasTopic = valid
+    this.hasTopic = valid && isUtf8(scratch, 0, keySize)
   }
 }
 

@@ -23,7 +23,7 @@ import { ConsumedQueue } from './consumed-queue.ts'
 import { givenShardOf, Inflight, InflightState, idOfPosition, noDelivery } from './inflight.ts'
 import type { MessageView } from './message-view.ts'
 import type { PublishForm } from './publish-writer.ts'
-import { packetSize, writePublish } from './publish-writer.ts'
+import { newPublishForm, packetSize, writePublish } from './publish-writer.ts'
 import { SendWindow } from './send-window.ts'
 import type { InflightStore } from './session-record.ts'
 import type { SharedQos2 } from './shared-qos2.ts'
@@ -640,13 +640,4 @@ function positionIn(words: Int32Array, at: number): number {
 /** How many messages are fetched in addition to twice the number that the client takes. */
 const aheadMin = 32
 const noQueue = 65535
-const form: PublishForm = {
-  version: 4,
-  qos: 0,
-  dup: false,
-  retain: false,
-  packetId: 0,
-  ids: [],
-  alias: 0,
-  aliasKnown: false,
-}
+const form: PublishForm = newPublishForm()

@@ -32,6 +32,19 @@ export interface PublishForm {
   aliasKnown: boolean
 }
 
+export function newPublishForm(): PublishForm {
+  return {
+    version: Version.mqtt311,
+    qos: 0,
+    dup: false,
+    retain: false,
+    packetId: 0,
+    ids: [],
+    alias: 0,
+    aliasKnown: false,
+  }
+}
+
 /** The size of the whole packet, with its first byte and the length. */
 export function packetSize(view: MessageView, form: PublishForm): number {
   const size = remainingSize(view, form)

@@ -102,6 +102,12 @@ export class Publishing {
       flags |= MqttFlag.properties
       formSize += propertyHeadBytes + scan.lastingSize
     }
+    const { interceptor } = source.settings
+    if (interceptor !== undefined) {
+      const { clientId } = source.busChannel().connection
+      basic = interceptor.stampProperties(basic, this.clock.wall(), clientId)
+      entryFlags |= EntryFlag.headers
+    }
     if (isConfirmed && source.isV5) entryFlags |= EntryFlag.mandatory
     if (!source.settings.disconnectOnUnauthorized) entryFlags |= EntryFlag.lenient
     const extraSize = head.size - head.exchangeAndKeySize + idKey.length + formSize

@@ -13,7 +13,7 @@ import type { Client } from './client.ts'
 import { FilterTrie } from './filter-trie.ts'
 import type { MessageView } from './message-view.ts'
 import type { PublishForm } from './publish-writer.ts'
-import { packetSize, writePublish } from './publish-writer.ts'
+import { newPublishForm, packetSize, writePublish } from './publish-writer.ts'
 import { inBatches } from './sequence.ts'
 import type { Subscription, Wish } from './subscription.ts'
 import { wishOf } from './subscription.ts'
@@ -76,7 +76,7 @@ interface KnownTopic {
 
 /** The receivers of this many topics are remembered. When there are more, all are forgotten. */
 const knownTopicsMax = 4096
-/** From so many subscribers of a filter on, shards pace its publishers (see core/dispatch/broadcasts.ts). */
+/** From so many subscribers of a filter on, shards pace its publishers (see core/shard/dispatch/broadcasts.ts). */
 const popularMin = 64
 /** Packets up to this size are written once and copied to the other clients that want the same. */
 const copiedMax = 4096
@@ -106,16 +106,7 @@ export class Qos0Delivery implements DeliveryEvents {
     this.knownTopics = new Map()
     this.lastTopic = undefined
     this.view = view
-    this.form = {
-      version: Version.mqtt311,
-      qos: 0,
-      dup: false,
-      retain: false,
-      packetId: 0,
-      ids: [],
-      alias: 0,
-      aliasKnown: false,
-    }
+    this.form = newPublishForm()
   }
 
   /** Adds a subscription of QoS 0. `done` is called when every shard knows of it. */

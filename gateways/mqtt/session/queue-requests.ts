@@ -14,6 +14,7 @@ import type { Client } from './client.ts'
 import type { SessionRecord } from './session-record.ts'
 
 type Done<K extends RequestName> = (answer: Answer<K>) => void
+type Requester = Pick<Client, 'bus' | 'settings'>
 
 /**
  * Declares a queue for a client's subscriptions. If the session ends with its connection, the queue
@@ -22,7 +23,7 @@ type Done<K extends RequestName> = (answer: Answer<K>) => void
  * connection can change it; session-ends.ts watches it.
  */
 export function declareQueue(
-  client: Client,
+  client: Requester,
   name: string,
   durable: boolean,
   type: 'classic' | 'quorum',
@@ -53,7 +54,7 @@ export function declareQueue(
 
 /** Binds a queue to a topic filter of MQTT, or unbinds it. */
 export function bindQueue(
-  client: Client,
+  client: Requester,
   bind: 'queueBind' | 'queueUnbind',
   queue: string,
   filter: string,

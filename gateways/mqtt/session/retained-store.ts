@@ -11,6 +11,7 @@ import type { Log } from '../../../shared/log.ts'
 import { topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import { mapKey } from '../../../shared/text-map.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
+import type { RetainedPacket } from '../../host/mqtt-state.ts'
 import type { Clock } from '../../host/protocol.ts'
 import type { MqttSettings } from '../mapping/settings.ts'
 import { matches } from '../mapping/topic.ts'
@@ -65,7 +66,8 @@ export class RetainedStore {
     this.log = log
     this.settings = settings
     const { retainedBytesMax: bytesMax, retainedMessagesMax: rowsMax } = settings
-    store.setQuota(table, { rowsMax, bytesMax })
+    if (Math.min(rowsMax, bytesMax) < Number.POSITIVE_INFINITY)
+      store.setQuota(table, { rowsMax, bytesMax })
   }
 
   /** Whether so much is on its way to the disk that no more should be stored now. */
@@ -107,21 +109,11 @@ export class RetainedStore {
       return
     }
     const { bytes, payloadAt, payloadBytes, payloadSize, propsAt, propsSize, qos, scan } = packet
-    const topicSize = Buffer.byteLength(topic)
-    const value = Buffer.alloc(headBytes + topicSize + 4 + scan.lastingSize + payloadSize)
-    value[0] = version
-    value[1] = qos
-    const { expirySeconds } = scan
-    value.writeDoubleBE(expirySeconds < 0 ? 0 : this.clock.wall() + expirySeconds * 1000, 2)
-    value.writeUInt16BE(topicSize, 10)
-    value.write(topic, headBytes)
-    let at = headBytes + topicSize
-    value.writeUInt32BE(scan.lastingSize, at)
-    at += 4
-    if (scan.lastingSize > 0) scan.copyLasting(bytes, propsAt, propsSize, value, at)
-    at += scan.lastingSize
-    value.set(payloadBytes.subarray(payloadAt, payloadAt + payloadSize), at)
-    write(value)
+    const properties = Buffer.alloc(scan.lastingSize)
+    if (scan.lastingSize > 0) scan.copyLasting(bytes, propsAt, propsSize, properties, 0)
+    const expiresAt = scan.expirySeconds < 0 ? 0 : this.clock.wall() + scan.expirySeconds * 1000
+    const payload = payloadBytes.subarray(payloadAt, payloadAt + payloadSize)
+    write(rowOf(topic, { qos, expiresAt, properties, payload }))
   }
 
   /** The registry knows of a revoked permission before any gateway does. It cannot ask other backends. */
@@ -242,6 +234,21 @@ export function keyOf(vhostId: number, topic: string): Buffer {
 export function hasExpired(head: Uint8Array, now: number): boolean {
   const expiresAt = new DataView(head.buffer, head.byteOffset).getFloat64(2)
   return expiresAt !== 0 && expiresAt <= now
+}
+
+export function rowOf(topic: string, message: RetainedPacket): Buffer {
+  const { expiresAt, payload, properties, qos } = message
+  const topicEnd = headBytes + Buffer.byteLength(topic)
+  const value = Buffer.alloc(topicEnd + 4 + properties.length + payload.length)
+  value[0] = version
+  value[1] = qos
+  value.writeDoubleBE(expiresAt, 2)
+  value.writeUInt16BE(topicEnd - headBytes, 10)
+  value.write(topic, headBytes)
+  value.writeUInt32BE(properties.length, topicEnd)
+  value.set(properties, topicEnd + 4)
+  value.set(payload, topicEnd + 4 + properties.length)
+  return value
 }
 
 /** Reads the row of a message. */

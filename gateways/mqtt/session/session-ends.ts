@@ -4,14 +4,14 @@
 //
 //   mqtt.due   when, ms since 1970 (u64) | vhost id | 0 | session | 0 | kind     what to do, for whom
 //
-// The row for a will is only a timer (see will-rows.ts). In those of earlier builds, it contains the will.
+// The row for a will is only a timer (see will-rows.ts).
 
 import { Buffer } from 'node:buffer'
 import { forAll } from '../../../shared/countdown.ts'
 import type { Refusal } from '../../../shared/errors.ts'
+import { sessionName } from '../../../shared/message/mqtt-session-name.ts'
 import { nodeUser } from '../../../shared/topology/permissions.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
-import { sessionName } from '../mapping/topic.ts'
 import type { AbsentName } from './absent-client.ts'
 import { AbsentClient, busHostOf } from './absent-client.ts'
 import { GuardedStore } from './key-value-client.ts'
@@ -21,8 +21,6 @@ import { forEver, hasExpired } from './session-record.ts'
 import { SessionRows, scanSessions } from './session-rows.ts'
 import { readSessionUser } from './session-user.ts'
 import type { SharedQueues } from './shared-queues.ts'
-import type { Will } from './will.ts'
-import { decodeWill } from './will.ts'
 import type { WillContext } from './will-publish.ts'
 import type { StoredWill, WillKey } from './will-rows.ts'
 import { WillSearch } from './will-search.ts'
@@ -43,7 +41,6 @@ const timeoutsUntilWills = 2
 interface Due extends AbsentName {
   readonly vhostId: number
   readonly kind: 'will' | 'end'
-  readonly will: Will | undefined
 }
 
 /** The owner of a session: a client that has left, or is back. */
@@ -108,7 +105,7 @@ export class SessionEnds {
   }
 
   /**
-   * The session ends at `at` (ms since 1970), unless `cancel` comes first. The record that names
+   * The session ends at `at` (ms since 1970), unless `cancelEnd` comes first. The record that names
    * this time has to be saved afterwards, so that a crash leaves no record without its row.
    */
   addEnd(owner: SessionOwner, at: number): void {
@@ -138,23 +135,14 @@ export class SessionEnds {
     const endAt = this.checkSoon(owner)
     const expired = { ...record, leftAt: 1, expirySeconds: 0, endAt }
     this.rowsOf(bus, owner).save(expired, () => {
-      this.cancel(owner, 0, record.endAt)
+      this.cancelEnd(owner, record.endAt)
       this.remove(bus, owner, expired, done)
     })
   }
 
-  /**
-   * The client is back, so neither its will nor the end of its session is due any more. A time of 0
-   * says that there was none.
-   */
-  cancel(owner: SessionOwner, willAt: number, endAt: number): void {
-    if (willAt > 0) this.removeRow(keyOf(owner, willAt, 'will'), owner.connection)
-    if (endAt > 0) this.removeRow(keyOf(owner, endAt, 'end'), owner.connection)
-  }
-
-  /** Publishes a will that an earlier build has stored, since it is overdue or its session ends. */
-  takeWill(owner: SessionOwner, at: number, done: () => void): void {
-    this.takeDue(keyOf(owner, at, 'will'), done)
+  /** The reverse of `addEnd`. The time 0 says that no end was due. */
+  cancelEnd(owner: SessionOwner, at: number): void {
+    if (at > 0) this.removeRow(keyOf(owner, at, 'end'), owner.connection)
   }
 
   private removeRow(key: Buffer, author: number): void {
@@ -208,8 +196,6 @@ export class SessionEnds {
       if (due === undefined) done()
       else if (due.kind === 'end')
         this.actFor(asNode(due), (client) => this.endIfExpired(client, done), done)
-      else if (due.will !== undefined)
-        this.wills.publisher.publishFor(due, due.will, undefined, done)
       else this.willSearch.check({ vhostId: due.vhostId, session: sessionName(due.clientId) }, done)
     })
   }
@@ -299,7 +285,7 @@ export class SessionEnds {
   ): void {
     const rows = this.rowsOf(bus, owner)
     const onRemoved = (): void => {
-      this.cancel(owner, 0, record.endAt)
+      this.cancelEnd(owner, record.endAt)
       done()
     }
     deleteSessionQueues(bus, owner.session, record, (refusal) => {
@@ -343,7 +329,7 @@ export class SessionEnds {
       const rows = new SessionRows(this.context.store, vhostId, session)
       rows.loadSubscriptions((left) => rows.discard(left, () => true, done))
     }
-    // Earlier builds have left line breaks in the name, whose queue may be that of another session.
+    // Release 7094209 has left line breaks in the name, whose queue may be that of another session.
     if (sessionName(session) !== session) return discardRows()
     // The name of the session serves as client id: it leads to the same session even where the real
     // one was longer.
@@ -374,16 +360,14 @@ function readDue(key: Uint8Array, value: Uint8Array): Due | undefined {
   const read: unknown = JSON.parse(Buffer.from(value).toString('utf8'))
   if (typeof read !== 'object' || read === null) return undefined
   const fields = read as Readonly<Record<string, unknown>>
-  const { kind, vhost, clientId, will } = fields
+  const { kind, vhost, clientId } = fields
   if (kind !== 'will' && kind !== 'end') return undefined
-  const hasWill = typeof will === 'object' && will !== null
   return {
     kind,
     ...readSessionUser(fields),
     vhost: String(vhost),
     vhostId: Number.parseInt(Buffer.from(key).toString('latin1', timeBytes), 10),
     clientId: String(clientId),
-    will: hasWill ? decodeWill(will as Record<string, unknown>) : undefined,
   }
 }
 

@@ -25,6 +25,7 @@ export function leaveSession(
   session: LeftSession,
   close: () => void,
 ): void {
+  thread.notes.onLeft(client, session.isResumed)
   thread.retries.untilDone(() => {
     if (client.bus.closed) return true
     // Acknowledgements to the queues may have found no room yet.

@@ -9,8 +9,6 @@ export interface SessionRecord extends SessionUser {
   readonly expirySeconds: number
   /** When its last connection ended. 0 while there is one, and after a crash. */
   readonly leftAt: number
-  /** When a will is due that an earlier build has put into a row of `mqtt.due`, else 0. */
-  readonly willAt: number
   /** When its end is due (see session-ends.ts), 0 if it is not. */
   readonly endAt: number
   /** The position behind the last message that was sent from its queue, 0 if it is not known. */

@@ -245,25 +245,6 @@ export function scanMembers(
   })
 }
 
-/** Adds all shared subscriptions of a vhost to the index, which earlier builds did not write. */
-export function indexMembers(
-  store: KeyValueClient,
-  vhostId: number,
-  after: Uint8Array | null,
-  done: () => void,
-): void {
-  store.scan(filters, Buffer.from(`${vhostId}\0`), null, after, pageBytes, (rows, next) => {
-    for (const [key, value] of rows) {
-      const subscription = readSubscription(value)
-      if (subscription?.shared === undefined) continue
-      const session = Buffer.from(key).toString('utf8', 0, key.indexOf(0))
-      store.write(members, memberKey(vhostId, subscription.name, session), noBytes, nothing)
-    }
-    if (next === null) done()
-    else indexMembers(store, vhostId, next, done)
-  })
-}
-
 /** The filter is hashed, since the store cuts long keys off. */
 function memberKey(vhostId: number, name: string, session: string): Buffer {
   return Buffer.from(`${vhostId}\0${createHash('sha256').update(name).digest('hex')}${session}`)
@@ -283,7 +264,6 @@ function readRecord(value: Uint8Array | undefined): SessionRecord | undefined {
     vhost: String(read['vhost'] ?? ''),
     expirySeconds: Number(read['expirySeconds'] ?? 0),
     leftAt: Number(read['leftAt'] ?? 0),
-    willAt: Number(read['willAt'] ?? 0),
     endAt: Number(read['endAt'] ?? 0),
     sentTo: Number(read['sentTo'] ?? 0),
     queue: read['queue'] === true,

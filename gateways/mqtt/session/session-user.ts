@@ -5,7 +5,7 @@ import type { BusConnection } from '../../bus/bus-connection.ts'
 
 export interface SessionUser {
   readonly user: string
-  /** Tells the user from a later one of the same name. The rows of earlier builds have none. */
+  /** Tells the user from a later one of the same name. The node has none, nor have the rows of release 7094209. */
   readonly incarnation?: string | undefined
 }
 

@@ -8,7 +8,7 @@ import { sharedQueue } from '../mapping/topic.ts'
 import type { KeyValueClient } from './key-value-client.ts'
 import { deleteQueue } from './queue-requests.ts'
 import { inSequence } from './sequence.ts'
-import { indexMembers, SessionRows, scanMembers } from './session-rows.ts'
+import { SessionRows, scanMembers } from './session-rows.ts'
 import type { Subscription } from './subscription.ts'
 
 type OnAnswer = (hasMember: boolean) => void
@@ -16,8 +16,6 @@ type OnAnswer = (hasMember: boolean) => void
 export class SharedQueues {
   private readonly store: KeyValueClient
   private readonly clock: Clock
-  /** Who waits for the index of the members, by vhost id. The list is empty once it is complete. */
-  private readonly indexing: Map<number, (() => void)[]> = new Map()
   /** For each subscription whose members are being searched, who waits for the next search. */
   private readonly nextAskers: Map<string, OnAnswer[]> = new Map()
 
@@ -35,22 +33,9 @@ export class SharedQueues {
         if (bus.closed) return
         bus.guard(hasMember ? next : () => deleteQueue(bus, sharedQueue(shared), true, next))
       }
-      this.whenIndexed(vhostId, () => this.askForMember(vhostId, name, decide))
+      this.askForMember(vhostId, name, decide)
     }
     inSequence(left, step, done)
-  }
-
-  /** The index is completed once after each start, since an earlier build may have run before. */
-  private whenIndexed(vhostId: number, done: () => void): void {
-    const known = this.indexing.get(vhostId)
-    if (known?.length === 0) return done()
-    const waiting = known ?? []
-    waiting.push(done)
-    if (known !== undefined) return
-    this.indexing.set(vhostId, waiting)
-    indexMembers(this.store, vhostId, null, () => {
-      for (const each of waiting.splice(0)) each()
-    })
   }
 
   /**

@@ -26,6 +26,10 @@ import { checkStillReadable, isDirect, questionsFor } from './subscription-acces
 
 /** What the connection does when subscriptions change. */
 export interface SubscribingOwner {
+  /** A SUBSCRIBE has come. */
+  beforeChange(): void
+  /** A SUBSCRIBE or UNSUBSCRIBE with these filters is answered when `done` is called. */
+  onChanged(names: readonly string[], done: () => void): void
   /** A queue that outlasts the connection is about to be declared for the session, when `done` is called. */
   beforeQueue(done: () => void): void
   /** The session has a queue from now on. `done` is called when that is on disk. */
@@ -89,9 +93,14 @@ export class Subscribing {
   /** Handles a SUBSCRIBE. No further packet is read before its SUBACK. */
   subscribe(packet: FilterPacket, bridge: boolean): void {
     const { client } = this
-    const read = (filter: RequestedFilter) => readRequested(filter, packet.subscriptionId, bridge)
+    const names: string[] = []
+    const read = (filter: RequestedFilter): Requested => {
+      names.push(filter.name)
+      return readRequested(filter, packet.subscriptionId, bridge)
+    }
     const results: Results = { reasons: [], withRetained: [] }
     this.isSubscribing = true
+    this.owner.beforeChange()
     const answered = client.bus.awaiting(() => {
       const { reasons, withRetained } = results
       this.isSubscribing = false
@@ -122,13 +131,14 @@ export class Subscribing {
       client,
       packet.filters,
       (batch, next) => this.addBatch(batch.map(read), results, next),
-      answered,
+      () => this.owner.onChanged(names, answered),
     )
   }
 
   /** Handles an UNSUBSCRIBE. No further packet is read before its UNSUBACK. */
   unsubscribe(packet: FilterPacket): void {
     const { client } = this
+    const names: string[] = []
     const reasons: number[] = []
     const answered = client.bus.awaiting(() => {
       if (!client.live) return
@@ -137,13 +147,14 @@ export class Subscribing {
     })
     const remove = ({ name }: RequestedFilter, next: () => void): void =>
       this.remove(name, (reason) => {
+        names.push(name)
         reasons.push(reason)
         next()
       })
     const removeBatch = (batch: readonly RequestedFilter[], next: () => void): void => {
       if (!this.isClosed) inSequence(batch, remove, next)
     }
-    inBatches(client, packet.filters, removeBatch, answered)
+    inBatches(client, packet.filters, removeBatch, () => this.owner.onChanged(names, answered))
   }
 
   /**

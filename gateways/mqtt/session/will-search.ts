@@ -86,7 +86,6 @@ export class WillSearch {
       registryShard,
       { op: 'findClients', clients },
       {
-        // The next leader answers if this one is of an older version.
         onReply: (reply) =>
           done(reply.error === undefined ? wills.filter((_, i) => !reply.isOpen[i]) : []),
       },

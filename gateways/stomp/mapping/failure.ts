@@ -59,6 +59,17 @@ export function refusedLogin(error: Refusal, user: string, vhost: string): Failu
   }
 }
 
+export function emptyQueueName(): Failure {
+  return failure(
+    'Invalid x-queue-name',
+    "Header 'x-queue-name' may not be empty for durable subscriptions",
+  )
+}
+
+export function largePrefetch(count: number, max: number): Failure {
+  return failure('Invalid header', `prefetch-count must not exceed ${max}, got ${count}`)
+}
+
 export function unknownDestination(destination: string): Failure {
   return failure(
     'Unknown destination',
@@ -185,5 +196,9 @@ export function queueDeleted(queue: string): Failure {
 /** A refusal by a shard. The name of its code becomes the message. */
 export function refusal({ code, text }: Pick<Refusal, 'code' | 'text'>): Failure {
   const found = Object.entries(ReplyCode).find(([, each]) => each === code)
-  return fatal((found?.[0] ?? 'INTERNAL_ERROR').toLowerCase(), text)
+  return fatal((found?.[0] ?? 'INTERNAL_ERROR').toLowerCase(), explanationOf({ text }))
+}
+
+export function preconditionFailed(body: string): Failure {
+  return fatal('precondition_failed', body)
 }

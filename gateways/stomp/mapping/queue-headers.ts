@@ -8,7 +8,7 @@ import type { Frame } from '../codec/frame.ts'
 import { Header } from '../codec/header-name.ts'
 import type { Destination } from './destination.ts'
 import type { Failure } from './failure.ts'
-import { processingError } from './failure.ts'
+import { emptyQueueName, processingError } from './failure.ts'
 
 /** A queue to declare. */
 export interface QueuePlan {
@@ -42,6 +42,7 @@ const queueArguments: readonly (readonly [string, Kind])[] = [
   ['x-consumer-timeout', 'integer'],
   ['x-stream-max-segment-size-bytes', 'integer'],
   ['x-stream-filter-size-bytes', 'integer'],
+  ['x-stream-initial-offset', 'integer'],
   ['x-single-active-consumer', 'boolean'],
 ]
 
@@ -57,7 +58,9 @@ export function planNamedQueue(frame: Frame, name: string): QueuePlan | Failure 
  */
 export function planSubscriptionQueue(frame: Frame, destination: Destination): QueuePlan | Failure {
   const durable = isDurable(frame)
-  const name = frame.text(Header.queueName) ?? subscriptionQueue(frame, destination, durable)
+  const given = frame.text(Header.queueName)?.trim()
+  if (given === '' && durable) return emptyQueueName()
+  const name = given || subscriptionQueue(frame, destination, durable)
   return planQueue(frame, name, durable, !durable, true)
 }
 
@@ -108,10 +111,12 @@ function planQueue(
 ): QueuePlan | Failure {
   const found = readArguments(frame)
   if ('message' in found) return found
+  // These types have no other form.
+  const isLasting = /^\s*(quorum|stream)\s*$/.test(frame.other('x-queue-type') ?? '')
   return {
     queue,
-    durable,
-    exclusive: frame.flag(Header.exclusive) ?? exclusive ?? !durable,
+    durable: durable || isLasting,
+    exclusive: !isLasting && (frame.flag(Header.exclusive) ?? exclusive ?? !durable),
     autoDelete: frame.flag(Header.autoDelete) ?? autoDelete ?? !durable,
     arguments: found,
   }
@@ -135,7 +140,7 @@ function flagField(frame: Frame, name: string): FieldValue | undefined {
 }
 
 function argument(kind: 'text' | 'integer', text: string): FieldValue | undefined {
-  if (kind === 'text') return textField(text)
+  if (kind === 'text') return textField(text.trim())
   return /^-?\d{1,15}$/.test(text.trim()) ? longField(Number(text)) : undefined
 }
 

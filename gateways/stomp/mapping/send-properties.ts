@@ -10,7 +10,7 @@ import type { Frame } from '../codec/frame.ts'
 import { Escaped } from '../codec/frame.ts'
 import { Header, headerName } from '../codec/header-name.ts'
 import type { Failure } from './failure.ts'
-import { processingError, refusal } from './failure.ts'
+import { preconditionFailed, processingError } from './failure.ts'
 
 /** What has to be known of the sender. */
 export interface Sender {
@@ -170,15 +170,14 @@ function checkUserId(frame: Frame, sender: Sender): Failure | undefined {
   const given = frame.text(Header.userId)
   if (given === undefined || given === sender.user || sender.impersonator) return undefined
   const text = `user_id property set to '${given}' but authenticated user was '${sender.user}'`
-  return refusal({ code: 406, text: `PRECONDITION_FAILED - ${text}` })
+  return preconditionFailed(text)
 }
 
 function checkExpiration(frame: Frame): Failure | undefined {
   const given = frame.text(Header.expiration)
   const reason = given === undefined ? undefined : expirationFault(given)
   if (reason === undefined) return undefined
-  const text = `PRECONDITION_FAILED - invalid expiration '${given}': ${reason}`
-  return refusal({ code: 406, text })
+  return preconditionFailed(`invalid expiration '${given}': ${reason}`)
 }
 
 function refuseSelector(name: string): void {

@@ -102,6 +102,7 @@ export class StompClient {
     return {
       protocol: `${web === undefined ? 'STOMP' : 'Web STOMP'} ${this.version}`,
       mechanism: undefined,
+      sessionId: this.id,
       properties: [['product', textField('STOMP client')]],
       // As in RabbitMQ, where a connection of STOMP has one channel of AMQP behind it.
       channels: 1,

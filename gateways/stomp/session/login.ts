@@ -85,7 +85,9 @@ function readRequest(client: StompClient, frame: Frame | undefined): LoginReques
 function open(client: StompClient, request: LoginRequest, owner: LoginOwner): void {
   const { host } = client
   const { vhost } = request
-  client.bus.open({ vhost, name: host.peer.name, convertsHeaders: true }, ({ error }) => {
+  const protocol = `STOMP ${request.version}` as const
+  const limit = client.settings.connectionLimit
+  client.bus.open({ vhost, name: host.peer.name, protocol, limit }, ({ error }) => {
     if (error !== undefined) {
       host.log.error(`STOMP login refused: ${error.text}`, {
         code: 'login_refused',

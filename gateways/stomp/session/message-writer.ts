@@ -12,7 +12,7 @@ import { matchesAt, viewOf } from '../../../shared/bytes/view.ts'
 import { Writer } from '../../../shared/bytes/writer.ts'
 import { ConversionCache, largePropertiesMin } from '../../../shared/message/conversion-cache.ts'
 import { withHeaders } from '../../../shared/message/properties.ts'
-import { countHeaders, hasCounts } from '../../bus/delivery-counts.ts'
+import { deliveryHeaders, hasCounts } from '../../bus/delivery-counts.ts'
 import { copyOut, inlineMax, writeBody } from '../../bus/message-output.ts'
 import { writeDecimal } from '../codec/frame-writer.ts'
 import { formatDestination } from '../mapping/destination.ts'
@@ -55,7 +55,7 @@ export class MessageWriter {
   /** Writes the message that is described at `link.words[at]`. `flags` are those of its deliver record. */
   write(link: GatewayLink, at: number, tag: number, flags: number): void {
     const { words } = link
-    const { bus, out } = this.client
+    const { bus, out, settings } = this.client
     const { arena } = bus.port
     const entry = arena.slabView(words[at] as number)
     const entryAt = words[at + 1] as number
@@ -66,9 +66,10 @@ export class MessageWriter {
     if (!this.names.equals(entry, entryAt, exchangeAndKeySize))
       this.setNames(entry.bytes.subarray(entryAt, entryAt + exchangeAndKeySize))
     const redelivered = (flags & EntryFlag.redelivered) !== 0
-    const lines = hasCounts(flags)
-      ? this.linesWithCounts(entry, propsAt, propsSize, flags)
-      : this.linesFor(entry, propsAt, propsSize)
+    const lines =
+      hasCounts(flags) || settings.tellsSentTime
+        ? this.linesWithHeaders(entry, propsAt, propsSize, flags)
+        : this.linesFor(entry, propsAt, propsSize)
     const headSize = this.head.size + lines.at + this.ackLine.size + fixedSize
     if (headSize + bodySize <= inlineMax && words[at + 6] === 0) {
       out.reserve(headSize + bodySize)
@@ -115,8 +116,10 @@ export class MessageWriter {
     this.head.set(encodeUtf8(text + escapeHeader(Buffer.from(this.idPrefix).toString('utf8'))))
   }
 
-  private linesWithCounts(entry: ByteView, at: number, size: number, flags: number): Writer {
-    const props = withHeaders(entry.bytes, at, size, countHeaders(flags))
+  private linesWithHeaders(entry: ByteView, at: number, size: number, flags: number): Writer {
+    const { host, settings } = this.client
+    const headers = deliveryHeaders(flags, settings.tellsSentTime ? host.wall() : undefined)
+    const props = withHeaders(entry.bytes, at, size, headers)
     return this.linesFor(viewOf(props), 0, props.length)
   }
 

@@ -12,7 +12,13 @@ import { BusChannel } from '../../bus/bus-channel.ts'
 import type { Frame } from '../codec/frame.ts'
 import type { Route } from '../mapping/destination.ts'
 import type { Failure } from '../mapping/failure.ts'
-import { messageRejected, processingError, queueDeleted, refusal } from '../mapping/failure.ts'
+import {
+  messageRejected,
+  preconditionFailed,
+  processingError,
+  queueDeleted,
+  refusal,
+} from '../mapping/failure.ts'
 import { writeProperties } from '../mapping/send-properties.ts'
 import type { StompClient } from './client.ts'
 
@@ -95,24 +101,19 @@ export class Publisher implements ChannelEvents {
    */
   publish(body: Uint8Array, at: number, size: number, receipt: string | undefined): boolean {
     const { exchangeAndKeySize, head } = this
-    const { publishing } = this.client
+    const { host, publishing, settings } = this.client
     if (publishing === undefined) return true
     const wantsConfirm = receipt !== undefined || this.commit !== undefined
-    const flags = wantsConfirm ? this.flags | EntryFlag.confirm : this.flags
-    if (
-      !publishing.publish(
-        flags,
-        head.bytes,
-        exchangeAndKeySize,
-        0,
-        head.at - exchangeAndKeySize,
-        body,
-        at,
-        size,
-      )
-    ) {
-      return false
+    let flags = wantsConfirm ? this.flags | EntryFlag.confirm : this.flags
+    let { bytes, at: headSize }: { bytes: Uint8Array; at: number } = head
+    if (settings.interceptor !== undefined) {
+      bytes = settings.interceptor.stampHead(head.finish(), exchangeAndKeySize, host.wall())
+      headSize = bytes.length
+      flags |= EntryFlag.headers
     }
+    const propsSize = headSize - exchangeAndKeySize
+    if (!publishing.publish(flags, bytes, exchangeAndKeySize, 0, propsSize, body, at, size))
+      return false
     if (wantsConfirm) this.receipts.push({ receipt, queue: this.queue, failure: undefined })
     return true
   }
@@ -182,7 +183,7 @@ export class Publisher implements ChannelEvents {
   private tooLarge(size: number): Failure {
     const { messageSizeMax } = this.client.settings
     const text = `message size ${size} is larger than configured max size ${messageSizeMax}`
-    return refusal({ code: 406, text: `PRECONDITION_FAILED - ${text}` })
+    return preconditionFailed(text)
   }
 }
 

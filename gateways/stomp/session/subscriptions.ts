@@ -16,6 +16,7 @@ import type { Failure } from '../mapping/failure.ts'
 import {
   duplicateSubscription,
   invalidHeader,
+  largePrefetch,
   longSubscriptionId,
   missingDestination,
   missingHeader,
@@ -23,6 +24,7 @@ import {
   missingSubscriptionId,
   noSubscription,
   noSubscriptionForMessage,
+  preconditionFailed,
   processingError,
   refusal,
   reservedSubscriptionId,
@@ -226,7 +228,9 @@ export class Subscriptions implements SubscriptionOwner {
     const declare = planDeclare(frame, destination)
     if (declare !== undefined && 'message' in declare) return declare
     const prefetch = frame.find(Header.prefetchCount) < 0 ? 0 : readPrefetch(frame)
-    if (prefetch < 0) return processingError('the prefetch-count is no number up to 65535')
+    if (prefetch < 0) return processingError('the prefetch-count is no number')
+    const { prefetchMax } = this.client.settings
+    if (prefetch > prefetchMax) return largePrefetch(prefetch, prefetchMax)
     return {
       facts: { ...named, id: frame.text(Header.id), destination, destinationText: text, ackMode },
       declare,
@@ -381,8 +385,7 @@ export class Subscriptions implements SubscriptionOwner {
       return undefined
     }
     if (!known) return noSubscriptionForMessage(text)
-    const unknown = `PRECONDITION_FAILED - unknown delivery tag ${tag}`
-    return refusal({ code: 406, text: unknown })
+    return preconditionFailed(`unknown delivery tag ${tag}`)
   }
 
   private *candidates(tag: string): Generator<Subscription> {
@@ -427,7 +430,7 @@ function isAckMode(text: string): text is AckMode {
 
 function readPrefetch(frame: Frame): number {
   const text = frame.text(Header.prefetchCount)?.trim() ?? ''
-  return /^\d{1,5}$/.test(text) && Number(text) <= 65535 ? Number(text) : -1
+  return /^\d{1,15}$/.test(text) ? Number(text) : -1
 }
 
 // Reads the number that follows `prefix` in a header's value, -1 if the value does not begin so.

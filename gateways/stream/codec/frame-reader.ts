@@ -21,6 +21,8 @@ export class FrameReader {
   frameMax: number
   /** Publish frames that are larger come in parts, each as a frame. */
   splitsPublishes: boolean
+  /** Gives at least so many bytes, for a frame that comes in several chunks. */
+  allocate: (size: number) => Buffer = Buffer.allocUnsafeSlow
   private chunk: Buffer
   private from: number
   /** A frame that has begun in an earlier chunk, empty if there is none. */
@@ -88,7 +90,7 @@ export class FrameReader {
     const size = viewOf(this.sizeBytes).getUint32(0)
     if (this.partialSize === 4) {
       if (this.isTooLarge(size)) return this.beginParts(size)
-      this.partial = Buffer.allocUnsafeSlow(size)
+      this.partial = this.allocate(size)
     }
     const done = this.partialSize - 4
     const piece = Math.min(size - done, this.chunk.length - this.from)

@@ -1,6 +1,8 @@
 // The settings of the stream protocol.
 
 import type { Config } from '../../../shared/config/schema.ts'
+import type { Limit } from '../../../shared/limit-names.ts'
+import { ownLimit } from '../../../shared/limit-names.ts'
 
 export interface StreamProtocolSettings {
   readonly frameMax: number
@@ -19,6 +21,7 @@ export interface StreamProtocolSettings {
   readonly advertisedTlsPort: number
   readonly partitionsMax: number
   readonly batchBytesMax: number
+  readonly connectionLimit: Limit | undefined
   readonly handshakeTimeoutMs: number
   readonly mechanisms: readonly string[]
   readonly anonymousUser: string
@@ -43,6 +46,7 @@ export function readSettings(values: Readonly<Record<string, unknown>>): StreamP
     advertisedTlsPort: config['stream.advertised_tls_port'],
     partitionsMax: config['stream.max_super_stream_partitions'],
     batchBytesMax: config['stream.max_uncompressed_sub_entry_batch_size'],
+    connectionLimit: ownLimit(values, 'stream.max_connections'),
     handshakeTimeoutMs: config.handshake_timeout,
     mechanisms: config.auth_mechanisms,
     anonymousUser: config.anonymous_login_user,

@@ -6,15 +6,17 @@ import type { KeptTable } from '../../bus/kept-table.ts'
 import { readTable } from '../../bus/kept-table.ts'
 import type { ProtocolFacts } from '../../host/client-facts.ts'
 import type { SessionHost } from '../../host/protocol.ts'
-import { responseBit } from '../codec/commands.ts'
+import { Code, responseBit } from '../codec/commands.ts'
 import { FrameWriter } from '../codec/frame-writer.ts'
 import type { StreamProtocolSettings } from '../mapping/settings.ts'
+import { Counts } from './counts.ts'
 
 export class StreamClient {
   readonly host: SessionHost
   readonly bus: BusConnection
   readonly settings: StreamProtocolSettings
   readonly writer: FrameWriter
+  readonly counts: Counts
   /** How the client has logged in. */
   mechanism: string
   /** What it has said about itself. */
@@ -37,6 +39,7 @@ export class StreamClient {
     })
     this.settings = settings
     this.writer = new FrameWriter(host.out)
+    this.counts = new Counts(host)
     this.mechanism = ''
     this.properties = ''
     this.tuned = undefined
@@ -56,6 +59,7 @@ export class StreamClient {
 
   /** Begins the response to a request, with its code. */
   respond(key: number, correlation: number, code: number): FrameWriter {
+    if (code !== Code.ok) this.counts.onError(code)
     return this.writer
       .begin(key | responseBit)
       .u32(correlation)

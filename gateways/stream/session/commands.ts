@@ -181,7 +181,7 @@ export class Commands {
       writer.string('first_chunk_id').i64(isEmpty ? -1 : first)
       writer.string('last_chunk_id').i64(end.lastChunk)
       writer.string('committed_chunk_id').i64(end.lastChunk)
-      writer.string('committed_offset').i64(end.next - 1)
+      writer.string('committed_offset').i64(isEmpty ? -1 : end.next - 1)
       writer.send()
     })
   }

@@ -115,12 +115,14 @@ export class StreamConnection implements Session, HandshakeOwner {
       this.heartbeat.deadline(),
       this.subscriptions.deadline(),
       this.subscriptions.retryAt,
+      this.client.counts.reportAt,
     )
   }
 
   onDeadline(now: number): void {
     const { host } = this
     if (this.client.bus.waits !== 0) this.resume()
+    if (now >= this.client.counts.reportAt) this.client.counts.report()
     if (now >= this.subscriptions.retryAt) this.subscriptions.retry()
     if (now >= this.subscriptions.deadline()) {
       this.close(Code.internalError, 'a consumer update was not answered')
@@ -154,6 +156,7 @@ export class StreamConnection implements Session, HandshakeOwner {
       log.info(`stream connection ${peer.name} closed`, { vhost, user, error: error?.message })
     }
     this.phase = 'ended'
+    this.client.counts.report()
     this.closeOnBus(() => undefined)
   }
 
@@ -177,7 +180,7 @@ export class StreamConnection implements Session, HandshakeOwner {
   /** For HandshakeOwner: tells the client the reason, then ends. */
   close(code: number, reason: string): void {
     if (this.phase !== 'open') return
-    this.logError(reason, code)
+    this.noteError(reason, code)
     this.client.writer.begin(Key.close).u32(0).u16(code).string(reason).send()
     this.phase = 'closing'
     this.giveUpAt = this.host.now() + closeMs
@@ -200,7 +203,8 @@ export class StreamConnection implements Session, HandshakeOwner {
     if (this.phase !== 'open') return
     this.subscriptions.dropStream(stream)
     this.publishers.dropStream(stream)
-    const { writer } = this.client
+    const { counts, writer } = this.client
+    counts.onError(Code.streamUnavailable)
     writer.begin(Key.metadataUpdate).u16(Code.streamUnavailable).string(stream).send()
   }
 
@@ -223,7 +227,8 @@ export class StreamConnection implements Session, HandshakeOwner {
     }
   }
 
-  private logError(reason: string, code: number): void {
+  private noteError(reason: string, code: number): void {
+    this.client.counts.onError(code)
     this.host.log.error(`closing stream connection ${this.host.peer.name}: ${reason}`, {
       code: 'connection_error',
       response_code: code,
@@ -233,7 +238,10 @@ export class StreamConnection implements Session, HandshakeOwner {
   private onLarge(): void {
     if (this.phase === 'handshake') {
       const advice = earlyFrameAdvice('stream.initial_frame_max')
-      this.logError(`frame of more than ${this.reader.frameMax} bytes${advice}`, Code.frameTooLarge)
+      this.noteError(
+        `frame of more than ${this.reader.frameMax} bytes${advice}`,
+        Code.frameTooLarge,
+      )
     }
     this.close(Code.frameTooLarge, 'frame too large')
     this.drop()

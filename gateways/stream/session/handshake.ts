@@ -150,7 +150,8 @@ export class Handshake {
     const { owner, client } = this
     const { bus, host } = client
     const givenName = givenNameIn(client.properties)
-    bus.open({ vhost, name: host.peer.name, givenName, protocol: 'stream' }, ({ error }) => {
+    const limit = client.settings.connectionLimit
+    bus.open({ vhost, name: host.peer.name, givenName, protocol: 'stream', limit }, ({ error }) => {
       if (error !== undefined) {
         host.log.error(`stream connection ${host.peer.name}: ${error.text}`, {
           code: 'login_refused',

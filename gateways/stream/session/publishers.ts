@@ -171,18 +171,12 @@ export class Publishers implements PublisherOwner {
     const { client } = this
     const { bus } = client
     const op = { op: 'publisherSequence', connection: bus.slot, stream, reference } as const
-    const shard = bus.shardOfStream(stream)
-    bus.request(shard, op, (reply) => {
+    bus.request(bus.shardOfStream(stream), op, (reply) => {
       const sequence = reply.error === undefined ? reply.sequence : 0
-      const respond = (): void =>
-        client
-          .respond(Key.queryPublisherSequence, correlation, codeOf(reply.error))
-          .u64(sequence)
-          .send()
-      // The publisher will go on behind this id, so the answer counts as a confirm. In a cluster, a leader of an
-      // earlier build has not waited for the disk by itself.
-      if (sequence === 0) respond()
-      else bus.request(shard, { op: 'sync', channel: -1 }, respond)
+      client
+        .respond(Key.queryPublisherSequence, correlation, codeOf(reply.error))
+        .u64(sequence)
+        .send()
     })
   }
 
@@ -202,8 +196,9 @@ export class Publishers implements PublisherOwner {
   }
 
   private refuseIds(id: number, ids: Buffer, at: number, count: number, code: number): void {
-    const { writer } = this.client
+    const { counts, writer } = this.client
     const view = viewOf(ids)
+    counts.onError(code)
     writer.begin(Key.publishError).u8(id).u32(count)
     for (let i = at; i < at + 8 * count; i += 8) {
       writer

@@ -12,6 +12,7 @@ import type { Outbox } from '../../host/protocol.ts'
 import { Key } from '../codec/commands.ts'
 import type { ReaderProperties } from '../codec/reader-properties.ts'
 import { deliverHeadBytes, deliverHeadBytes2 } from '../codec/sizes.ts'
+import type { Counts } from './counts.ts'
 import type { FollowedStream, FollowedStreams, Follower } from './follower.ts'
 import type { ReaderScheduler } from './reader-scheduler.ts'
 import { stepCost } from './reader-scheduler.ts'
@@ -31,6 +32,7 @@ export interface SubscriptionOwner {
   /** The version of the deliver command that the client understands: 1 or 2. */
   readonly deliverVersion: number
   readonly scheduler: ReaderScheduler
+  readonly counts: Counts
   onGone(subscription: Subscription): void
   onActive(subscription: Subscription, active: boolean): void
   onDamage(subscription: Subscription, reason: string): void
@@ -214,6 +216,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
       if (!this.send(cursor, stream, streams)) return false
       this.credit--
       this.consumed += cursor.header.records
+      this.owner.counts.onDelivered(cursor.header.records)
       this.chunkAt = cursor.header.firstOffset
     }
     this.readTo = cursor.header.firstOffset + cursor.header.records

@@ -10,6 +10,7 @@ import type { FieldReader } from '../codec/frame-reader.ts'
 import { readReaderProperties } from '../codec/reader-properties.ts'
 import { codeOf } from '../mapping/codes.ts'
 import type { StreamClient } from './client.ts'
+import type { Counts } from './counts.ts'
 import { followedStreams } from './follower.ts'
 import { ReaderScheduler } from './reader-scheduler.ts'
 import type { SubscribeOptions, SubscriptionOwner } from './subscription.ts'
@@ -28,6 +29,7 @@ interface OpenUpdate {
 export class Subscriptions implements SubscriptionOwner {
   readonly out: Outbox
   readonly scheduler: ReaderScheduler
+  readonly counts: Counts
   deliverVersion: number
   /** When to call `retry`; Infinity if no subscription waits for a file. */
   retryAt: number
@@ -42,6 +44,7 @@ export class Subscriptions implements SubscriptionOwner {
   constructor(client: StreamClient, onStreamGone: (stream: string) => void) {
     this.out = client.host.out
     this.scheduler = new ReaderScheduler(client.host)
+    this.counts = client.counts
     this.deliverVersion = 1
     this.retryAt = Number.POSITIVE_INFINITY
     this.client = client
@@ -198,6 +201,7 @@ export class Subscriptions implements SubscriptionOwner {
       name: options.name,
       singleActive: options.singleActive,
       superStream: options.superStream,
+      from: options.singleActive ? undefined : options.from,
     } as const
     // The subscription is added before the reply, since events that follow the reply may concern
     // it.
@@ -259,6 +263,7 @@ export class Subscriptions implements SubscriptionOwner {
   }
 
   private refuseCredit(id: number, code: number): void {
+    this.counts.onError(code)
     this.client.writer
       .begin(Key.credit | 0x8000)
       .u16(code)

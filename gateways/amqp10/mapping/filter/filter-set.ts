@@ -3,13 +3,13 @@
 
 import type { AmqpMap, AmqpValue } from '../../../../shared/amqp10/value.ts'
 import { integerOf, textOf } from '../../../../shared/amqp10/value.ts'
+import { FilterFault } from '../../../../shared/filter/filter-fault.ts'
+import type { MessageFilter } from '../../../../shared/filter/message-filter.ts'
+import { allOf } from '../../../../shared/filter/message-filter.ts'
 import type { FieldEntry, FieldValue } from '../../../../shared/message/value.ts'
-import { FilterFault } from './filter-fault.ts'
-import type { MessageFilter } from './message-filter.ts'
-import { allOf } from './message-filter.ts'
 import type { FilteredSection, PropertyFilter } from './property-filter.ts'
 import { parsePropertyFilter } from './property-filter.ts'
-import { parseSqlFilter } from './sql-filter.ts'
+import { parseSqlFilter } from './sql-parser.ts'
 
 export interface ParsedFilter {
   readonly arguments: readonly FieldEntry[]

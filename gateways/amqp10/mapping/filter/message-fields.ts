@@ -9,11 +9,11 @@ import type { Arena } from '../../../../shared/bus/arena.ts'
 import { EntryForm } from '../../../../shared/bus/wire.ts'
 import { DecodeError } from '../../../../shared/bytes/decode-error.ts'
 import { viewOf } from '../../../../shared/bytes/view.ts'
+import type { FilterValue } from '../../../../shared/filter/filter-value.ts'
+import { toFilterValue } from '../../../../shared/filter/filter-value.ts'
+import type { FilteredMessage, MessageFilter } from '../../../../shared/filter/message-filter.ts'
 import { NativePart } from '../../../../shared/message/native-part.ts'
 import { PropertyScan } from '../../../../shared/message/properties.ts'
-import type { FilterValue } from './filter-value.ts'
-import { toFilterValue } from './filter-value.ts'
-import type { FilteredMessage, MessageFilter } from './message-filter.ts'
 
 /** The time since 1970, in milliseconds. */
 interface WallClock {

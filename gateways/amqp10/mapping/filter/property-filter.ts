@@ -2,10 +2,10 @@
 // certain values.
 
 import type { AmqpMap, AmqpType, AmqpValue } from '../../../../shared/amqp10/value.ts'
-import { FilterFault } from './filter-fault.ts'
-import type { FilterValue } from './filter-value.ts'
-import { equal, textBytes, toFilterValue } from './filter-value.ts'
-import type { FilteredMessage, MessageFilter } from './message-filter.ts'
+import { FilterFault } from '../../../../shared/filter/filter-fault.ts'
+import type { FilterValue } from '../../../../shared/filter/filter-value.ts'
+import { equal, textBytes, toFilterValue } from '../../../../shared/filter/filter-value.ts'
+import type { FilteredMessage, MessageFilter } from '../../../../shared/filter/message-filter.ts'
 
 /** The section that a filter is about. A filter set has at most one filter for each. */
 export type FilteredSection = 'properties' | 'application'

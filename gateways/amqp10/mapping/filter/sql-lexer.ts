@@ -1,10 +1,10 @@
 // Divides SQL filter expressions into tokens (AMQP Filter Expressions 1.0, section 6). It knows the
 // part of the language that RabbitMQ 4.2 understands.
 
-import { FilterFault } from './filter-fault.ts'
-import type { FilterValue } from './filter-value.ts'
-import { textBytes } from './filter-value.ts'
-import { isControl } from './like-pattern.ts'
+import { FilterFault } from '../../../../shared/filter/filter-fault.ts'
+import type { FilterValue } from '../../../../shared/filter/filter-value.ts'
+import { textBytes } from '../../../../shared/filter/filter-value.ts'
+import { isControl } from '../../../../shared/filter/like-pattern.ts'
 import { PROPERTIES } from './property-filter.ts'
 
 export type SqlToken =

@@ -2,34 +2,21 @@
 // operators, from those that bind least to those that bind most: OR, AND, NOT, comparisons, + and
 // -, * / %, signs.
 
-import { FilterFault } from './filter-fault.ts'
-import type { FilterValue } from './filter-value.ts'
-import { textBytes } from './filter-value.ts'
-import type { LikePattern } from './like-pattern.ts'
-import { parseLike } from './like-pattern.ts'
+import { FilterFault } from '../../../../shared/filter/filter-fault.ts'
+import { textBytes } from '../../../../shared/filter/filter-value.ts'
+import { parseLike } from '../../../../shared/filter/like-pattern.ts'
+import type { MessageFilter } from '../../../../shared/filter/message-filter.ts'
+import type { SqlNode } from '../../../../shared/filter/sql-expression.ts'
+import { sqlFilter } from '../../../../shared/filter/sql-expression.ts'
 import type { SqlToken, SqlTokens } from './sql-lexer.ts'
-
-export type SqlNode =
-  | { readonly kind: 'literal'; readonly value: FilterValue }
-  | { readonly kind: 'priority' | 'utc' }
-  | { readonly kind: 'property'; readonly place: number }
-  | { readonly kind: 'application'; readonly name: string }
-  | { readonly kind: 'not' | 'isNull' | 'plus' | 'minus'; readonly of: SqlNode }
-  | {
-      readonly kind: 'and' | 'or' | 'compare' | 'arithmetic'
-      readonly operator: string
-      readonly left: SqlNode
-      readonly right: SqlNode
-    }
-  | { readonly kind: 'in'; readonly of: SqlNode; readonly list: readonly SqlNode[] }
-  | { readonly kind: 'like'; readonly of: SqlNode; readonly pattern: LikePattern }
+import { readSql } from './sql-lexer.ts'
 
 /** Parses an expression. Throws a FilterFault if it is not valid. */
-export function parseSql(read: SqlTokens): SqlNode {
-  const parser = new Parser(read)
+export function parseSqlFilter(expression: string): MessageFilter {
+  const parser = new Parser(readSql(expression))
   const node = parser.disjunction()
   parser.end()
-  return node
+  return sqlFilter(node)
 }
 
 class Parser {

@@ -2,7 +2,7 @@
 
 import type { Chapter, Operation } from '../operation.ts'
 import { conditional, does, lists, listsAll, sets, shows } from '../operation.ts'
-import { allFields, fields, integer, listOf, named, table, text, told } from '../schema.ts'
+import { allFields, fields, flag, integer, listOf, named, table, text, told } from '../schema.ts'
 
 const patterns = {
   configure: told(
@@ -31,6 +31,7 @@ export const access: Chapter = {
     User: fields({
       name: text,
       password_hash: text,
+      has_password: flag,
       hashing_algorithm: text,
       tags: listOf(text),
       limits: table,
@@ -63,6 +64,7 @@ export const access: Chapter = {
           hashing_algorithm: text,
           password_expires_at: told({}, 'a time of ISO 8601, or null for never'),
           tags: told({}, 'a list, or a text with commas: `administrator`, `monitoring`, ...'),
+          limits: told(table, 'by name; those that are left out stay'),
           permissions: told(
             table,
             'of a new user: by virtual host, as `PUT /permissions` has them',

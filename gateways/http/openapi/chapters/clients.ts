@@ -81,9 +81,10 @@ export const clients: Chapter = {
     Subscription: fields({
       name: told(text, 'the topic filter of MQTT, or the destination of STOMP'),
       queue: told(orNull(text), 'null if messages go straight to the client'),
-      qos: told(integer, 'only of MQTT, as the next two'),
+      qos: told(integer, 'only of MQTT, as the next three'),
       no_local: flag,
       retain_as_published: flag,
+      identifier: told(integer, 'only if the client has given one'),
       id: told(orNull(text), 'only of STOMP, as the next one'),
       ack: oneOf('auto', 'client', 'client-individual'),
     }),

@@ -31,7 +31,7 @@ const acts = 'permission to read the exchange and to write to it'
 
 export const delays: Chapter = {
   name: 'Delayed messages',
-  about: 'Messages that exchanges deliver later, and the delayed retries of queues.',
+  about: 'Messages that exchanges deliver later, and those that queues delay.',
   schemas: {
     DelayedMessage: fields(
       {
@@ -61,12 +61,15 @@ export const delays: Chapter = {
       rights: 'permission to read the exchange',
     },
     'GET /queues/:vhost/:queue/delayed': {
-      summary: 'Lists the delayed retries of a queue, and the messages that exchanges keep for it',
+      summary: 'Lists the messages that a queue delays, and those that exchanges keep for it',
       query,
       answers: {
         200: fields(
           {
-            retries: told(integer, 'how many messages of the queue wait for a retry'),
+            retries: told(
+              integer,
+              'how many messages of the queue wait for a retry or a delivery time',
+            ),
             exchanges: told(
               listOf(
                 fields({

@@ -1,7 +1,7 @@
 // Describes the endpoints of exchanges and bindings.
 
 import type { Chapter, Operation } from '../operation.ts'
-import { does, lists, listsAll, marked, sets, shows } from '../operation.ts'
+import { does, lists, listsAll, marked, sets, shows, withHistories } from '../operation.ts'
 import { allFields, fields, flag, named, oneOf, table, text, told } from '../schema.ts'
 
 const configures = 'permission to configure the exchange'
@@ -49,8 +49,12 @@ export const exchanges: Chapter = {
     }),
   },
   operations: {
-    'GET /exchanges': lists('Lists exchanges', named('Exchange')),
-    'GET /exchanges/:vhost': lists('Lists the exchanges of a virtual host', named('Exchange')),
+    'GET /exchanges': lists('Lists exchanges', named('Exchange'), withHistories),
+    'GET /exchanges/:vhost': lists(
+      'Lists the exchanges of a virtual host',
+      named('Exchange'),
+      withHistories,
+    ),
     'GET /exchanges/:vhost/:exchange': shows('Shows an exchange', named('Exchange'), {
       shared: ['columns', 'history'],
     }),

@@ -1,7 +1,7 @@
 // Describes the endpoints of MQTT's sessions and retained messages.
 
 import type { Chapter } from '../operation.ts'
-import { does, lists, shows } from '../operation.ts'
+import { does, lists, sets, shows } from '../operation.ts'
 import {
   fields,
   flag,
@@ -101,6 +101,17 @@ export const mqtt: Chapter = {
       'Shows the session of a client id',
       named('MqttSession'),
       toSee,
+    ),
+    'PUT /mqtt/sessions/:vhost/:client': sets(
+      'Stores the session of a client id, as a migration does',
+      fields({
+        expiry_interval: told(orNull(integer), 'seconds; null: for ever'),
+        disconnected_at: time('when its expiry has begun; null: its client is at another broker'),
+        subscriptions: told(listOf(named('Subscription')), 'they replace those that it has'),
+        has_queue: told(flag, 'it gets its queue even if no subscription needs one'),
+        take_over: told(flag, 'its connection is closed, and its delayed will is dropped'),
+      }),
+      { description: 'Its waiting messages stay.', refusals: { 412: 'The client is connected' } },
     ),
     'DELETE /mqtt/sessions/:vhost/:client': does('Ends the session of a client id', {
       description:

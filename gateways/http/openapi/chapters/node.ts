@@ -30,6 +30,8 @@ export const node: Chapter = {
       product_version: text,
       rabbitmq_version: told(text, 'the version of RabbitMQ whose API this is'),
       cluster_name: text,
+      cluster_tags: table,
+      node_tags: table,
       node: text,
       message_stats: named('MessageStats'),
       queue_totals: table,
@@ -50,6 +52,7 @@ export const node: Chapter = {
       fd_used: integer,
       fd_total: orNull(integer),
       processors: integer,
+      log_files: listOf(text),
     }),
     Problem: fields({
       code: told(text, 'the kind of problem'),
@@ -116,6 +119,22 @@ export const node: Chapter = {
     'DELETE /nodes/:node/membership': does(
       'Removes a node from the cluster, and answers when that is committed',
     ),
+    'PUT /nodes/:node/settings/:key': does(
+      'Sets log.level, vm_memory_high_watermark.* or disk_free_limit.* until the node is started again',
+      { body: allFields({ value: text }) },
+    ),
+    'POST /nodes/:node/reload': {
+      summary: 'Makes a node read its configuration again, and tells what that has changed',
+      answers: {
+        200: allFields({
+          applied: listOf(text),
+          needs_restart: listOf(text),
+          kept: listOf(text),
+          warnings: listOf(text),
+        }),
+      },
+    },
+    'POST /nodes/:node/reopen-logs': does('Makes a node open its log files again'),
     'GET /cluster-name': {
       summary: 'Shows the name of the cluster',
       answers: { 200: allFields({ name: text }) },
@@ -208,8 +227,13 @@ export const session: Chapter = {
       },
     },
     'DELETE /login': does('Ends the token of `POST /login` that is in `Authorization`'),
-    'GET /auth/hash_password/:password': {
+    'POST /auth/hash_password': {
       summary: 'Hashes a password, for a definitions file',
+      body: allFields({ password: text }),
+      answers: { 200: allFields({ ok: text }) },
+    },
+    'GET /auth/hash_password/:password': {
+      summary: 'Hashes a password that is in the path, where proxies may log it',
       answers: { 200: allFields({ ok: text }) },
     },
     'GET /auth/local-token': {

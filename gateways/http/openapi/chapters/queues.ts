@@ -1,7 +1,7 @@
 // Describes the endpoints of queues, and of the messages in them.
 
 import type { Chapter } from '../operation.ts'
-import { does, lists, sets, shows } from '../operation.ts'
+import { does, lists, sets, shows, withHistories } from '../operation.ts'
 import type { Schema } from '../schema.ts'
 import {
   allFields,
@@ -23,6 +23,10 @@ const encoding = told(oneOf('auto', 'base64'), '`auto` gives text as it is, and 
 const truncate = told(integer, 'how many bytes of each body to give')
 const configures = 'permission to configure the queue'
 const reads = 'permission to read the queue'
+const keepsReplicas = {
+  summary: 'Is refused: a node keeps its replicas until it leaves the cluster',
+  answers: { 400: named('Error') },
+}
 
 const search = told(
   text,
@@ -30,6 +34,7 @@ const search = told(
 )
 const mark = told(text, 'only the messages that waited when `peek` or `mark` gave this mark')
 const hasChanged = { 412: 'The queue is no longer as `mark` or `ids` say, and nothing was done' }
+const rate = told(integer, 'how many messages a second; without it, as many as possible')
 const jobOptions: Readonly<Record<string, Schema>> = {
   ids: told(listOf(text), 'only these messages, as `peek` tells their ids; all have to wait still'),
   positions: told(
@@ -38,7 +43,7 @@ const jobOptions: Readonly<Record<string, Schema>> = {
   ),
   search,
   mark,
-  rate: told(integer, 'how many messages a second; without it, as many as possible'),
+  rate,
   count: told(integer, 'how many messages in all'),
   from: told(integer, 'the position to begin at, as `next` in an earlier answer'),
 }
@@ -80,6 +85,14 @@ export const queues: Chapter = {
         auto_delete: flag,
         exclusive: flag,
         arguments: table,
+        earlier_arguments: told(
+          listOf(table),
+          'clients may still declare it with any of these; missing if there are none',
+        ),
+        sorting: told(
+          flag,
+          'there while its messages are sorted for other priorities or another type',
+        ),
         state: told(text, '`running` or `paused`'),
         condition: told(text, 'as `state`, or `no_consumer` while messages wait for one'),
         node: text,
@@ -95,6 +108,10 @@ export const queues: Chapter = {
         messages: told(integer, 'all messages: those that wait and those that consumers hold'),
         messages_ready: integer,
         messages_unacknowledged: integer,
+        messages_delayed: told(
+          integer,
+          'of a quorum queue: those that wait for their delivery time or a retry, and are not ready',
+        ),
         message_bytes: integer,
         consumers: integer,
         message_stats: named('MessageStats'),
@@ -150,7 +167,7 @@ export const queues: Chapter = {
     ),
     MoveProgress: fields({
       action: told(
-        oneOf('redrive', 'move', 'delete'),
+        oneOf('redrive', 'move', 'delete', 'replay'),
         'missing if there was no job since the last restart or takeover',
       ),
       running: flag,
@@ -159,16 +176,29 @@ export const queues: Chapter = {
       skipped: integer,
       skipped_because: told(
         listOf(fields({ code: text, count: integer, text })),
-        'why messages stay, if any do: `no_destination`, `unroutable`, `refused` or `alarm`',
+        'why messages were left out, if any were: `no_destination`, `unroutable`, `refused` or `alarm`; in a replay `unroutable`, `own_stream`, `retention` or `unreadable`',
       ),
-      left: integer,
-      next: integer,
+      ended_because: told(
+        fields({ code: text, text }),
+        'why a replay has ended early by itself: `refused`, `alarm` or `destination_deleted`',
+      ),
+      left: told(integer, 'how many messages the job has still to look at, at most'),
+      next: told(integer, 'what to give as `from` to go on'),
     }),
   },
   operations: {
-    'GET /queues': lists('Lists queues', named('Queue')),
-    'GET /queues/detailed': lists('Lists queues', named('Queue')),
-    'GET /queues/:vhost': lists('Lists the queues of a virtual host', named('Queue')),
+    'GET /queues': lists('Lists queues', named('Queue'), withHistories),
+    'GET /queues/detailed': lists('Lists queues', named('Queue'), withHistories),
+    'GET /queues/:vhost': lists(
+      'Lists the queues of a virtual host',
+      named('Queue'),
+      withHistories,
+    ),
+    'GET /users/:user/queues': lists(
+      'Lists the queues that a user has created',
+      named('Queue'),
+      withHistories,
+    ),
     'GET /queues/:vhost/:queue': shows('Shows a queue and its consumers', named('Queue'), {
       shared: ['columns', 'history'],
     }),
@@ -181,6 +211,27 @@ export const queues: Chapter = {
       }),
       { rights: configures },
     ),
+    'PATCH /queues/:vhost/:queue': {
+      summary: 'Changes the arguments of a queue, which keeps its messages and clients',
+      query: { preview: told(flag, 'only tell what it would do') },
+      body: allFields({
+        arguments: told(table, 'those to set; `null` removes one, and `x-queue-type` is the type'),
+      }),
+      answers: {
+        200: allFields({
+          type: oneOf('classic', 'quorum', 'stream'),
+          arguments: told(table, 'all that it would have'),
+          messages_dropped: told(integer, 'how many a lower limit would drop or dead-letter now'),
+          notes: told(listOf(text), 'what else follows, in sentences'),
+        }),
+        204: undefined,
+      },
+      rights: `${configures}; with a dead-letter exchange, also to read the queue and write to that`,
+    },
+    'DELETE /queues/:vhost/:queue/earlier-arguments': does(
+      'Ends that clients may declare a queue with the arguments that it had before a change',
+      { rights: configures },
+    ),
     'DELETE /queues/:vhost/:queue': does('Deletes a queue and its messages', {
       query: {
         'if-empty': told(flag, 'only if it has no messages'),
@@ -191,6 +242,15 @@ export const queues: Chapter = {
       refusals: hasChanged,
       rights: configures,
     }),
+    'POST /queues/quorum/:vhost/:queue/replicas/add': does(
+      'Succeeds for a node of the cluster, which has a replica of every queue',
+      { body: allFields({ node: text }) },
+    ),
+    'POST /queues/quorum/replicas/on/:node/grow': does(
+      'Succeeds for a node of the cluster, which has a replica of every queue',
+    ),
+    'DELETE /queues/quorum/:vhost/:queue/replicas/delete': keepsReplicas,
+    'DELETE /queues/quorum/replicas/on/:node/shrink': keepsReplicas,
     'GET /queues/:vhost/:queue/bindings': lists('Lists the bindings of a queue', named('Binding')),
     'DELETE /queues/:vhost/:queue/contents': {
       summary: 'Deletes the messages that wait in a queue',
@@ -333,6 +393,27 @@ export const queues: Chapter = {
       'Shows how far the last job of a queue has come',
     ),
     'DELETE /queues/:vhost/:queue/delete-messages': progress('Ends the job of a queue'),
+    'POST /queues/:vhost/:queue/replay': {
+      summary: 'Copies a part of a stream to a queue or an exchange, in order',
+      body: fields({
+        destination: told(text, 'a queue; the messages keep their exchange and routing key'),
+        exchange: told(text, 'an exchange, in place of `destination`'),
+        routing_key: told(text, 'with `exchange`; without it, each message keeps its own'),
+        from: told(anything, 'the first offset, or a time in ISO 8601 (the oldest message)'),
+        to: told(anything, 'the last offset or time, which is included (the newest message)'),
+        search,
+        filter: told(
+          listOf(text),
+          'only messages whose header `x-stream-filter-value` is one of these',
+        ),
+        rate,
+      }),
+      answers: { 200: named('MoveProgress') },
+      rights:
+        'permission to read the stream and to write to the exchange, which for a queue is the default exchange',
+    },
+    'GET /queues/:vhost/:queue/replay': progress('Shows how far the last job of a queue has come'),
+    'DELETE /queues/:vhost/:queue/replay': progress('Ends the job of a queue'),
     'GET /queues/quorum/:vhost/:queue/status': {
       summary: 'Shows the members of a quorum queue',
       refusals: { 503: 'It is no quorum queue' },

@@ -1,7 +1,16 @@
 // Describes the endpoints of virtual hosts, policies, parameters and definitions.
 
 import type { Chapter, Operation } from '../operation.ts'
-import { conditional, does, lists, listsAll, marked, sets, shows } from '../operation.ts'
+import {
+  conditional,
+  does,
+  lists,
+  listsAll,
+  marked,
+  sets,
+  shows,
+  withHistories,
+} from '../operation.ts'
 import type { Schema } from '../schema.ts'
 import {
   allFields,
@@ -22,7 +31,10 @@ const value = fields({ value: told(anything, 'any JSON') }, ['value'])
 const importQuery: Readonly<Record<string, Schema>> = {
   plan: told(flag, 'only tell what an import would change'),
   prune: told(flag, 'delete what the file does not have'),
-  plan_id: told(text, 'the `id` of a plan: nothing is imported unless it still holds'),
+  plan_id: told(
+    text,
+    'the `id` of a plan: nothing is imported unless it still holds, and only with it are queues changed',
+  ),
   background: told(flag, 'answer after half a second, though the import may still be under way'),
 }
 const importAnswers = {
@@ -56,6 +68,7 @@ export const settings: Chapter = {
       default_queue_type: text,
       mark: told(text, 'for its deletion; only for a single virtual host'),
       protected_from_deletion: flag,
+      migrating: told(flag, 'only while it is moving in from another broker'),
       tracing: flag,
       cluster_state: table,
       messages: integer,
@@ -75,13 +88,16 @@ export const settings: Chapter = {
       id: told(text, 'for `plan_id` of the import'),
       summary: told(table, 'how many things would be added, changed, deleted, and left'),
       changes: listOf(table),
+      messages_dropped: told(integer, 'how many the lower limits of changed queues would drop'),
       warnings: listOf(text),
       text: told(text, 'the same for people'),
     }),
   },
   operations: {
-    'GET /vhosts': lists('Lists virtual hosts', named('VirtualHost')),
-    'GET /vhosts/:vhost': shows('Shows a virtual host', named('VirtualHost')),
+    'GET /vhosts': lists('Lists virtual hosts', named('VirtualHost'), withHistories),
+    'GET /vhosts/:vhost': shows('Shows a virtual host', named('VirtualHost'), {
+      shared: ['columns', 'history'],
+    }),
     'PUT /vhosts/:vhost': sets(
       'Makes or changes a virtual host',
       fields({

@@ -1,7 +1,7 @@
 // Requests to the broker's HTTP API, which is all that the page knows the broker by.
 
 import { signal } from '@preact/signals'
-import { parseKeepingLongs } from './exact-json.ts'
+import { parseKeepingLongs } from '../../../../shared/exact-json.ts'
 
 /** Who is logged in, as `POST /api/login` tells. */
 export interface User {
@@ -44,7 +44,7 @@ export interface ProviderSession {
   readonly renewAt?: number | undefined
 }
 
-export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE'
+export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
 
 /** Further headers of a request, by their names in small letters. */
 export type Headers = Readonly<Record<string, string>>

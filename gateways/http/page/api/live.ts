@@ -4,9 +4,9 @@
 import type { Signal } from '@preact/signals'
 import { signal } from '@preact/signals'
 import { useLayoutEffect, useMemo } from 'preact/hooks'
+import { parseKeepingLongs } from '../../../../shared/exact-json.ts'
 import type { Headers, Method } from './client.ts'
 import { noAnswer, RequestError, request, requestText, session } from './client.ts'
-import { parseKeepingLongs } from './exact-json.ts'
 
 export interface Live<T> {
   /** Undefined until the first answer. It stays when a later request fails. */
@@ -90,8 +90,13 @@ class Poller {
       this.state.value = { data, error }
     }
     this.running = undefined
+    this.askLater()
+  }
+
+  askLater(): void {
     clearTimeout(this.timer)
-    if (!isResting()) this.timer = setTimeout(() => void this.ask(), Math.min(...this.periods))
+    if (this.isIdle || isResting()) return
+    this.timer = setTimeout(() => void this.ask(), Math.min(...this.periods))
   }
 
   stop(): void {
@@ -143,23 +148,18 @@ export async function change<T = unknown>(
 }
 
 /**
- * Deletes what a page is about, which is not asked for from then on: the page has to lead elsewhere. Throws
- * a RequestError.
+ * Deletes what a page is about: the page has to lead elsewhere. Nothing is asked meanwhile, since any part
+ * of the page may show something that goes with it. Throws a RequestError.
  */
 export async function remove(path: string, headers?: Headers): Promise<void> {
-  const [thing] = path.split('?')
-  const about = [...pollers]
-    .filter(
-      ([each]) => each === thing || each.startsWith(`${thing}/`) || each.startsWith(`${thing}?`),
-    )
-    .map(([, poller]) => poller)
-  for (const poller of about) poller.stop()
+  for (const poller of pollers.values()) poller.stop()
   try {
     await request('DELETE', path, undefined, undefined, headers)
   } catch (error) {
-    for (const poller of about) void poller.ask()
+    void refresh()
     throw error
   }
+  for (const poller of pollers.values()) poller.askLater()
 }
 
 /** Forgets what another user has seen. */
@@ -170,7 +170,9 @@ export function forget(): void {
 
 export function setPaused(isPaused: boolean): void {
   paused.value = isPaused
-  if (!isPaused) void refresh()
+  if (!isPaused) return void refresh()
+  // What is shown stays from now on. What has not come yet is still awaited.
+  for (const poller of pollers.values()) if (poller.state.value.data !== undefined) poller.stop()
 }
 
 document.addEventListener('visibilitychange', () => {

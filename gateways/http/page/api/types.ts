@@ -54,6 +54,9 @@ export interface Queue extends QueueTotals {
   readonly auto_delete: boolean
   readonly exclusive: boolean
   readonly arguments: Arguments
+  /** Clients may still declare it with any of these. */
+  readonly earlier_arguments?: readonly Arguments[]
+  readonly sorting?: boolean
   readonly state: 'running' | 'paused'
   readonly condition: 'no_consumer' | 'paused' | 'running'
   readonly policy?: string | null

@@ -13,6 +13,7 @@ import { LimitsPage } from '../pages/limits/list.tsx'
 import { FederationPage } from '../pages/links/federation.tsx'
 import { MqttBridgesPage } from '../pages/links/mqtt-bridges.tsx'
 import { ShovelsPage } from '../pages/links/shovels.tsx'
+import { MigrationPage } from '../pages/migration/migration.tsx'
 import { RetainedMessagePage } from '../pages/mqtt/retained-message.tsx'
 import { MqttSessionPage } from '../pages/mqtt/session.tsx'
 import { MqttSessionsPage } from '../pages/mqtt/sessions.tsx'
@@ -68,6 +69,7 @@ export const pages: readonly PageRoute[] = [
   { address: 'parameters', Page: ParametersPage, isOpen: () => may('policymaker') },
   { address: 'feature-flags', Page: FeaturesPage },
   { address: 'definitions', Page: DefinitionsPage, isOpen: isAdministrator },
+  { address: 'migration', Page: MigrationPage, isOpen: isAdministrator },
   { address: 'shovels', Page: ShovelsPage, isOpen: seesLinks },
   { address: 'federation', Page: FederationPage, isOpen: seesLinks },
   { address: 'mqtt-bridges', Page: MqttBridgesPage, isOpen: seesLinks },
@@ -124,6 +126,7 @@ export const places: readonly Place[] = [
       { title: 'Parameters', part: 'parameters' },
       { title: 'Feature Flags', part: 'feature-flags' },
       { title: 'Definitions', part: 'definitions' },
+      { title: 'Migration', part: 'migration' },
       { title: 'Tracing', part: 'traces' },
     ],
   },

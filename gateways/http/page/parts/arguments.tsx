@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { parseKeepingLongs } from '../api/exact-json.ts'
+import { parseKeepingLongs } from '../../../../shared/exact-json.ts'
 import type { Arguments } from '../api/types.ts'
 import { Name, visible } from './name.tsx'
 import { Facts } from './section.tsx'
@@ -33,11 +33,15 @@ interface FieldProps {
   readonly name: string
   readonly label?: string
   readonly known?: KnownArguments
+  /** What the rows have at first. */
+  readonly values?: Arguments
 }
 
 /** Rows of name, value and type in a form; `argumentsIn` reads them. */
-export function ArgumentsField({ known = {}, label = 'Arguments', name }: FieldProps): VNode {
-  const [rows, setRows] = useState<readonly number[]>([])
+export function ArgumentsField(props: FieldProps): VNode {
+  const { known = {}, label = 'Arguments', name, values = {} } = props
+  const [given] = useState(Object.entries(values))
+  const [rows, setRows] = useState<readonly number[]>([...given.keys()])
   return (
     <fieldset class="arguments">
       <legend>{label}</legend>
@@ -46,6 +50,7 @@ export function ArgumentsField({ known = {}, label = 'Arguments', name }: FieldP
           key={row}
           name={name}
           known={known}
+          given={given[row]}
           onRemove={() => setRows(rows.filter((each) => each !== row))}
         />
       ))}
@@ -57,7 +62,7 @@ export function ArgumentsField({ known = {}, label = 'Arguments', name }: FieldP
       <button
         type="button"
         class="button small"
-        onClick={() => setRows([...rows, (rows.at(-1) ?? 0) + 1])}
+        onClick={() => setRows([...rows, Math.max(given.length, ...rows) + 1])}
       >
         Add
       </button>
@@ -68,13 +73,14 @@ export function ArgumentsField({ known = {}, label = 'Arguments', name }: FieldP
 interface RowProps {
   readonly name: string
   readonly known: KnownArguments
+  readonly given: readonly [name: string, value: unknown] | undefined
   onRemove(): void
 }
 
 /** The type follows the name, until somebody chooses one. */
-function ArgumentRow({ known, name, onRemove }: RowProps): VNode {
-  const [typed, setTyped] = useState('')
-  const [chosen, setChosen] = useState<string>()
+function ArgumentRow({ given, known, name, onRemove }: RowProps): VNode {
+  const [typed, setTyped] = useState(given?.[0] ?? '')
+  const [chosen, setChosen] = useState<string | undefined>(given && typeOf(given[1]))
   const usual = Object.hasOwn(known, typed) ? known[typed] : 'String'
   return (
     <div class="argument">
@@ -83,9 +89,15 @@ function ArgumentRow({ known, name, onRemove }: RowProps): VNode {
         aria-label="Name"
         placeholder="name"
         list={`${name}-known`}
+        defaultValue={given?.[0]}
         onInput={(event) => setTyped(event.currentTarget.value)}
       />
-      <input name={`${name}.value`} aria-label="Value" placeholder="value" />
+      <input
+        name={`${name}.value`}
+        aria-label="Value"
+        placeholder="value"
+        defaultValue={given && (given[1] === '' ? '' : valueText(given[1]))}
+      />
       <select
         name={`${name}.type`}
         aria-label="Type"
@@ -118,11 +130,15 @@ export function argumentsIn(fields: FormData, name: string): Arguments {
 function parsed(name: string, text: string, type: string): unknown {
   if (type === 'String') return text
   const value = parseJson(text)
-  const found = JSON.isRawJSON(value) ? 'number' : typeof value
-  const isRight =
-    type === 'List or table' ? found === 'object' && value !== null : found === type.toLowerCase()
-  if (!isRight) throw new Error(`The value of ${name} is no ${type.toLowerCase()}.`)
+  if (value === undefined || value === null || typeOf(value) !== type)
+    throw new Error(`The value of ${name} is no ${type.toLowerCase()}.`)
   return value
+}
+
+function typeOf(value: unknown): (typeof types)[number] {
+  if (typeof value === 'number' || JSON.isRawJSON(value)) return 'Number'
+  if (typeof value === 'boolean') return 'Boolean'
+  return typeof value === 'string' ? 'String' : 'List or table'
 }
 
 function parseJson(text: string): unknown {

@@ -193,7 +193,8 @@ function holderColumn(vhost: string): Column<DelayedMessage> {
 
 function holderOf(message: DelayedMessage, vhost: string): ComponentChildren {
   const { delayed_by: exchange, delivery_count: failures = 0 } = message
-  if (exchange === null) return `retry after ${counted(failures, 'failure')}`
+  if (exchange === null)
+    return failures === 0 ? 'this queue' : `retry after ${counted(failures, 'failure')}`
   return (
     <a href={link('exchanges', vhost, exchange)}>
       <Name text={exchange} />

@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { parseKeepingNumbers } from '../api/exact-json.ts'
+import { parseKeepingNumbers } from '../../../../shared/exact-json.ts'
 import type { ReadMessage } from '../api/types.ts'
 import { messagePackText } from './message-pack.ts'
 import { bytes } from './numbers.ts'

@@ -21,13 +21,27 @@ const methodKinds: Readonly<Record<Declaration['op'], MethodKind>> = {
   exchangeDelete: 'exchange.delete',
 }
 
+export async function openAmqp091(
+  attempt: Attempt,
+  uri: LinkUri,
+  vhost: string,
+): Promise<Amqp091Connection> {
+  const connection = await openSocket(
+    attempt,
+    uri,
+    (socket) => new Amqp091Connection(socket),
+    'amqp_client.ssl_options',
+  )
+  await connection.open(vhost)
+  return connection
+}
+
 export async function connectAmqp091(
   attempt: Attempt,
   uri: LinkUri,
   vhost: string,
 ): Promise<BrokerClient> {
-  const connection = await openSocket(attempt, uri, (socket) => new Amqp091Connection(socket))
-  await connection.open(vhost)
+  const connection = await openAmqp091(attempt, uri, vhost)
   return {
     site: { cluster: connection.clusterName, vhost },
     isWarren: connection.isWarren,
@@ -38,11 +52,7 @@ export async function connectAmqp091(
         ? { queue: answer.queue, messages: answer.messageCount, consumers: answer.consumerCount }
         : { queue: '', messages: 0, consumers: 0 }
     },
-    openSource: async (options) => {
-      const limits = { prefetchSize: 0, prefetchCount: options.prefetch, global: false }
-      await connection.request(messageChannel, { kind: 'basic.qos', ...limits })
-      return new Amqp091Source(connection, options)
-    },
+    openSource: (options) => Amqp091Source.open(connection, options),
     openDestination: async (options) => {
       await connection.openChannel(messageChannel)
       if (options.ackMode === 'on-confirm') {

@@ -40,12 +40,17 @@ interface Request {
   readonly reject: (error: Error) => void
 }
 
-const protocolHeader = Buffer.from('AMQP\x00\x00\x09\x01', 'latin1')
+export const protocolHeader: Buffer = Buffer.from('AMQP\x00\x00\x09\x01', 'latin1')
 const frameMaxWanted = 131_072
 const frameMaxLeast = 4096
 /** Brokers cannot divide a content header, and send one that is larger than the frame size agreed upon. */
 const frameMaxAccepted = 2 * 1024 * 1024
-const goodbye = { replyCode: 200, replyText: 'Goodbye', classId: 0, methodId: 0 }
+export const goodbye: Omit<MethodOf<'connection.close'>, 'kind'> = {
+  replyCode: 200,
+  replyText: 'Goodbye',
+  classId: 0,
+  methodId: 0,
+}
 
 export class Amqp091Connection implements ClientProtocol {
   readonly name = 'AMQP 0-9-1'
@@ -64,7 +69,10 @@ export class Amqp091Connection implements ClientProtocol {
   clusterName: string | undefined
   isWarren = false
   isBlocked = false
+  channelMax = 0xffff
   user: ChannelUser | undefined
+  /** Those of further channels (shared-sources.ts). */
+  readonly guests: Map<number, ChannelUser> = new Map()
   private readonly decoder: FrameDecoder = new FrameDecoder(frameMaxAccepted)
   /** Requests without an answer, oldest first. Each channel answers in order. */
   private requests: Request[] = []
@@ -88,6 +96,7 @@ export class Amqp091Connection implements ClientProtocol {
     })
     const { channelMax, frameMax } = await this.expect('connection.tune')
     const heartbeat = heartbeatOf(uri)
+    if (channelMax > 0) this.channelMax = channelMax
     this.frameMax = Math.max(frameMaxLeast, Math.min(frameMax || frameMaxWanted, frameMaxWanted))
     this.send(0, { kind: 'connection.tune-ok', channelMax, frameMax: this.frameMax, heartbeat })
     this.send(0, { kind: 'connection.open', virtualHost: vhost })
@@ -130,8 +139,24 @@ export class Amqp091Connection implements ClientProtocol {
       if (kind === FrameKind.method && ((classId << 16) | methodId) !== BASIC_DELIVER) {
         const { argsAt, argsSize, bytes, channel } = decoder
         this.onMethod(channel, decodeMethod(classId, methodId, bytes, argsAt, argsSize))
-      } else if (decoder.channel === messageChannel) this.user?.onFrame(kind, decoder)
+      } else this.userOf(decoder.channel)?.onFrame(kind, decoder)
     }
+  }
+
+  isOpen(channel: number): boolean {
+    return this.channels.has(channel)
+  }
+
+  /** RabbitMQ may drop the last acknowledgements of a channel that is closed with its connection. */
+  async closeChannel(channel: number): Promise<void> {
+    if (this.isOpen(channel)) await this.userOf(channel)?.beforeClose?.()
+    this.guests.delete(channel)
+    if (this.isOpen(channel)) await this.call(channel, { kind: 'channel.close', ...goodbye })
+    this.channels.delete(channel)
+  }
+
+  private userOf(channel: number): ChannelUser | undefined {
+    return channel === messageChannel ? this.user : this.guests.get(channel)
   }
 
   private onMethod(channel: number, method: Method): void {
@@ -140,7 +165,7 @@ export class Amqp091Connection implements ClientProtocol {
     else if (method.kind === 'connection.blocked') this.isBlocked = true
     else if (method.kind === 'connection.unblocked') this.isBlocked = false
     else if (method.kind === 'basic.cancel' || method.kind === 'basic.return') {
-      this.user?.onQueueGone()
+      this.userOf(channel)?.onQueueGone()
     } else {
       const at = this.requests.findIndex((request) => request.channel === channel)
       if (at < 0) throw new Error(`unexpected ${method.kind}`)
@@ -160,6 +185,7 @@ export class Amqp091Connection implements ClientProtocol {
     this.channels.delete(channel)
     this.rejectRequests(channel, close)
     if (channel === messageChannel) this.socket.fail(close.replyText)
+    else this.guests.get(channel)?.onQueueGone()
   }
 
   /** False if there were none. */
@@ -185,17 +211,13 @@ export class Amqp091Connection implements ClientProtocol {
 
   private async close(): Promise<void> {
     this.socket.onRoom = undefined
-    // RabbitMQ may drop the last acknowledgements of a channel that is closed with its connection.
-    if (this.channels.has(messageChannel)) {
-      await this.user?.beforeClose?.()
-      await this.call(messageChannel, { kind: 'channel.close', ...goodbye })
-    }
+    await this.closeChannel(messageChannel)
     await this.call(0, { kind: 'connection.close', ...goodbye })
     this.socket.end()
   }
 }
 
-function clientProperties(name: string): FieldTable {
+export function clientProperties(name: string): FieldTable {
   const capabilities = [
     'authentication_failure_close',
     'basic.nack',

@@ -6,6 +6,7 @@ import type { FrameDecoder } from '../../../amqp091/codec/frame.ts'
 import { FrameKind } from '../../../amqp091/codec/frame.ts'
 import { encodeAck, SETTLE_FRAME_SIZE } from '../../../amqp091/codec/frame-writer.ts'
 import type { Method } from '../../../amqp091/codec/method.ts'
+import type { Attempt } from '../../runtime/attempt.ts'
 import { messageOf } from '../../runtime/attempt.ts'
 import type { MessageSink, Settlement, Source } from '../../runtime/ends.ts'
 import { LinkMessage } from '../../runtime/message.ts'
@@ -14,9 +15,17 @@ import { cancelledText } from '../broker-client.ts'
 import type { Amqp091Connection, ChannelUser } from './connection.ts'
 import { messageChannel } from './connection.ts'
 
+/** Where a source is on its connection, and whose it is. */
+interface Place {
+  readonly channel: number
+  readonly attempt: Attempt
+}
+
 export class Amqp091Source implements Source, ChannelUser {
   private readonly connection: Amqp091Connection
   private readonly options: ConsumeOptions
+  private readonly channel: number
+  private readonly attempt: Attempt
   private readonly message: LinkMessage = new LinkMessage()
   private sink: MessageSink | undefined
   /** The delivery tags of a channel count up from 1. */
@@ -25,10 +34,27 @@ export class Amqp091Source implements Source, ChannelUser {
   private expected: FrameKind = FrameKind.method
   private bodyReceived = 0
 
-  constructor(connection: Amqp091Connection, options: ConsumeOptions) {
+  private constructor(connection: Amqp091Connection, options: ConsumeOptions, place: Place) {
     this.connection = connection
     this.options = options
-    connection.user = this
+    this.channel = place.channel
+    this.attempt = place.attempt
+    if (place.channel === messageChannel) connection.user = this
+    else connection.guests.set(place.channel, this)
+  }
+
+  static async open(
+    connection: Amqp091Connection,
+    options: ConsumeOptions,
+    place: Place = { channel: messageChannel, attempt: connection.socket.attempt },
+  ): Promise<Source> {
+    const limits = { prefetchSize: 0, prefetchCount: options.prefetch, global: false }
+    // Nothing may be sent behind the close of a link that ends meanwhile.
+    await connection.openChannel(place.channel)
+    if (place.attempt.ending !== undefined) throw new Error('the link was stopped')
+    const source = new Amqp091Source(connection, options, place)
+    await connection.call(place.channel, { kind: 'basic.qos', ...limits })
+    return source
   }
 
   start(sink: MessageSink): void {
@@ -45,6 +71,7 @@ export class Amqp091Source implements Source, ChannelUser {
   /** Closing would requeue messages too, but as failed deliveries, which count towards a delivery limit. */
   async beforeClose(): Promise<void> {
     await this.cancel()
+    if (!this.connection.isOpen(this.channel)) return
     const unsettled = this.receivedTag - this.settledTag
     if (unsettled > 0 && this.options.ackMode !== 'no-ack') this.settle(unsettled, 'refused')
   }
@@ -55,11 +82,11 @@ export class Amqp091Source implements Source, ChannelUser {
     if (settlement === 'accepted') {
       const { out } = connection.socket
       out.reserve(SETTLE_FRAME_SIZE)
-      out.at = encodeAck(out.bytes, out.at, messageChannel, this.settledTag, true)
+      out.at = encodeAck(out.bytes, out.at, this.channel, this.settledTag, true)
       out.touch()
     } else {
       const flags = { multiple: true, requeue: settlement === 'refused' }
-      connection.send(messageChannel, {
+      connection.send(this.channel, {
         kind: 'basic.nack',
         deliveryTag: this.settledTag,
         ...flags,
@@ -68,11 +95,11 @@ export class Amqp091Source implements Source, ChannelUser {
   }
 
   setPaused(isPaused: boolean): void {
-    this.connection.socket.setPaused(isPaused)
+    if (this.channel === messageChannel) this.connection.socket.setPaused(isPaused)
   }
 
   onQueueGone(): void {
-    this.connection.socket.fail(cancelledText(this.options.queue))
+    this.attempt.fail(`${this.connection.socket.uri.shown}: ${cancelledText(this.options.queue)}`)
   }
 
   // HOT: once per message
@@ -136,9 +163,9 @@ export class Amqp091Source implements Source, ChannelUser {
   private call(method: Method): Promise<unknown> {
     const { connection } = this
     const listener = method.kind === 'basic.consume' ? this.options : undefined
-    return connection.call(messageChannel, method).then(listener?.onStarted, (error) => {
+    return connection.call(this.channel, method).then(listener?.onStarted, (error) => {
       listener?.onRefused?.(messageOf(error))
-      connection.socket.attempt.fail(error)
+      this.attempt.fail(error)
     })
   }
 }

@@ -37,7 +37,12 @@ export async function openAmqp10Destination(
   uri: LinkUri,
   { ackMode, address, edit }: SendOptions,
 ): Promise<Destination> {
-  const connection = await openSocket(attempt, uri, (socket) => new Amqp10Connection(socket))
+  const connection = await openSocket(
+    attempt,
+    uri,
+    (socket) => new Amqp10Connection(socket),
+    'amqp10_client.ssl_options',
+  )
   const isPresettled = ackMode !== 'on-confirm'
   const destination = new Amqp10Destination(connection, isPresettled, edit)
   await connection.attach(destination, {

@@ -35,7 +35,12 @@ export async function openAmqp10Source(
   uri: LinkUri,
   options: ReceiveOptions,
 ): Promise<Source> {
-  const connection = await openSocket(attempt, uri, (socket) => new Amqp10Connection(socket))
+  const connection = await openSocket(
+    attempt,
+    uri,
+    (socket) => new Amqp10Connection(socket),
+    'amqp10_client.ssl_options',
+  )
   const source = new Amqp10Source(connection, options)
   const { address, start } = options
   const from = (place: ReceiveOptions['start']) =>

@@ -3,6 +3,7 @@
 
 import { setMaxListeners } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
+import { backoffMs } from '../../../../shared/backoff.ts'
 import type { WebhookEnd } from '../../../../shared/links/webhook.ts'
 import type { Attempt } from '../../runtime/attempt.ts'
 import { FinalError } from '../../runtime/attempt.ts'
@@ -120,9 +121,9 @@ class WebhookDestination implements Destination {
       )
       if (isLast && gap === undefined) return 'rejected'
       this.retried.add(payload)
-      const backoffMs = retryDelayMs * 2 ** (number - 1) * (1 + Math.random() / 5)
+      const waitMs = backoffMs(retryDelayMs, number - 1, retryDelayMsMax) * (1 + Math.random() / 5)
       await delay(
-        Math.min(Math.max(backoffMs, failure.retryAfterMs ?? 0), retryDelayMsMax),
+        Math.min(Math.max(waitMs, failure.retryAfterMs ?? 0), retryDelayMsMax),
         undefined,
         { signal },
       )

@@ -1,6 +1,7 @@
 // This node as one end of a link.
 
 import { randomBytes } from 'node:crypto'
+import type { Arrival } from '../../../../shared/links/migration.ts'
 import type { LinkUri } from '../../../../shared/links/uri.ts'
 import { registryShard } from '../../../../shared/placement.ts'
 import { nodeUser } from '../../../../shared/topology/permissions.ts'
@@ -10,11 +11,16 @@ import { LocalConnection } from './connection.ts'
 import { LocalDestination } from './destination.ts'
 import { LocalSource } from './source.ts'
 
+interface LocalLogin extends Partial<Pick<LinkUri, 'user' | 'password'>> {
+  /** Only for a migration. */
+  readonly arrival?: Arrival
+}
+
 /** With a user, the link has that user's permissions. Without one it may do everything in the vhost. */
 export async function connectLocal(
   attempt: Attempt,
   vhost: string,
-  { user = nodeUser, password }: Partial<Pick<LinkUri, 'user' | 'password'>> = {},
+  { arrival, password, user = nodeUser }: LocalLogin = {},
 ): Promise<BrokerClient> {
   const connection = new LocalConnection(attempt)
   const { bus } = connection
@@ -27,13 +33,15 @@ export async function connectLocal(
     const from = { loopback: true, address: '127.0.0.1', source, protocol: 'amqp091' }
     await connection.ask((done) => bus.login({ mechanism: 'PLAIN', user, password, ...from }, done))
   }
-  await connection.ask((done) => bus.open({ vhost, name: attempt.title }, done))
+  await connection.ask((done) =>
+    bus.open({ vhost, name: attempt.title, arrival, ignoresLimits: arrival !== undefined }, done),
+  )
   return {
     site: { cluster: attempt.host.settings.cluster_name, vhost },
     isWarren: true,
     declare: (declaration) => declare(connection, declaration),
     openSource: async (options) => new LocalSource(connection, options),
-    openDestination: async (options) => new LocalDestination(connection, options),
+    openDestination: async (options) => new LocalDestination(connection, options, arrival),
   }
 }
 

@@ -20,6 +20,8 @@ const routingTypes = [
   ['x-modulus-hash', 'Modulus hash: as consistent hash, for a fixed set of queues'],
   ['x-random', 'Random: to one of the queues'],
   ['x-local-random', 'Local random: to one queue of this node'],
+  ['x-jms-topic', 'JMS topic: by the message selectors of JMS clients'],
+  ['x-recent-history', 'Recent history: as fanout, and a new binding gets the last messages'],
 ] as const
 
 const specialTypes = [
@@ -33,6 +35,7 @@ const knownArguments: KnownArguments = {
   'hash-property': 'String',
   'x-cache-size': 'Number',
   'x-cache-ttl': 'Number',
+  'x-recent-history-length': 'Number',
 }
 
 export function NewExchange({ onDone, vhosts }: DeclareProps): VNode {

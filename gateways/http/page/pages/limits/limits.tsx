@@ -80,11 +80,11 @@ export function LimitFields({ kind, limits = {} }: FieldsProps): VNode {
           label={text}
           name={limit}
           type="number"
-          min={0}
+          min={-1}
           value={limits[limit]?.toString()}
         />
       ))}
-      <p class="hint">An empty field is no limit, and 0 allows none.</p>
+      <p class="hint">An empty field or -1 is no limit, and 0 allows none.</p>
     </>
   )
 }

@@ -25,7 +25,7 @@ export function useShowLimit(scope: 'vhost' | 'user', only?: string): ShowLimit 
   const { data = [] } = useLive<readonly LimitUse[]>(`limits?${query}`)
   const uses = new Map(data.map((use) => [`${use.name} ${use.owner}`, use]))
   return (owner, name, max) => {
-    if (max === undefined) return 'no limit'
+    if (max === undefined || max < 0) return 'no limit'
     const use = uses.get(`${name} ${owner}`)
     return use === undefined ? count(max) : <Use use={use} />
   }

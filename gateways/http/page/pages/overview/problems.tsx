@@ -1,7 +1,7 @@
 // What is wrong now: the first thing that one sees. Each problem has its reason, a link, and what helps.
 
 import type { VNode } from 'preact'
-import { seesLinks } from '../../api/access.ts'
+import { may, seesLinks } from '../../api/access.ts'
 import { change, useLive } from '../../api/live.ts'
 import type { Problem } from '../../api/types.ts'
 import { link } from '../../app/router.ts'
@@ -83,6 +83,7 @@ function ProblemRow({ problem }: { readonly problem: Problem }): VNode {
 /** Undefined for the node, which this page is about. */
 function addressOf({ code, object: { kind, name, type, vhost } }: Problem): string | undefined {
   if (code === 'limit_refusing') return link('limits')
+  if (kind === 'migration') return may('administrator') ? link(kind) : undefined
   if (type === 'node') return undefined
   if (type === 'link')
     return seesLinks() ? link(kind === 'federation' ? kind : `${kind}s`) : undefined

@@ -12,6 +12,7 @@ import { useAct } from '../../parts/form.tsx'
 import { Name } from '../../parts/name.tsx'
 import { ErrorNotice, say } from '../../parts/notice.tsx'
 import { counted } from '../../parts/numbers.ts'
+import { AlterButton } from './alteration.tsx'
 import { departures } from './browsing.ts'
 import { nameToType, useCounts } from './counts.ts'
 
@@ -25,6 +26,7 @@ export function QueueActs({ path, queue }: Props): VNode {
   return (
     <>
       <FollowLink kind="queue" vhost={vhost} name={name} />
+      {permissions?.configure && !queue.exclusive && <AlterButton path={path} queue={queue} />}
       {type !== 'stream' && permissions?.configure && <PauseButton path={path} queue={queue} />}
       {type !== 'stream' && permissions?.read && (
         <DialogButton label="Purge" title={`Purge ${name}?`} tone="bad">

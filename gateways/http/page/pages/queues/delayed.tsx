@@ -1,4 +1,4 @@
-// What a queue will get later: its own delayed retries, and what exchanges keep for it.
+// What a queue will get later: what it delays itself, and what exchanges keep for it.
 
 import type { VNode } from 'preact'
 import type { Queue } from '../../api/types.ts'
@@ -27,7 +27,7 @@ export function QueueDelayed({ path, queue }: { queue: Queue; path: string }): V
   return (
     <Section
       title="Delayed messages"
-      beside={retries > 0 && `${count(retries)} counted as ready, but waiting for a retry`}
+      beside={retries > 0 && `${count(retries)} in the queue, but not ready yet`}
     >
       <DelayedTable list={list} vhost={queue.vhost} hasHolders mayAct={mayAct} />
       {closed.length > 0 && (

@@ -11,13 +11,15 @@ import { departures } from './browsing.ts'
 
 interface Progress {
   /** Missing if the broker knows of no job. */
-  readonly action?: 'redrive' | 'move' | 'delete'
+  readonly action?: 'redrive' | 'move' | 'delete' | 'replay'
   readonly running: boolean
   readonly stopped?: boolean
   readonly moved: number
   readonly skipped: number
   readonly skipped_because?: readonly { readonly count: number; readonly text: string }[]
+  readonly ended_because?: { readonly text: string }
   readonly left: number
+  readonly next: number
 }
 
 interface Props {
@@ -39,7 +41,9 @@ export function JobProgress({ path, started }: Props): VNode | null {
       const found = await request<Progress>('GET', `${path}/redrive`)
       // What became of a job that ended before somebody came here is old news.
       if (!isShown || !(isRunning || found.running)) return
-      setProgress(found)
+      setProgress((last) =>
+        found.action === undefined && last?.action === 'replay' ? forgotten(last) : found,
+      )
       isRunning = found.running
       if (isRunning) return
       departures.value++
@@ -74,11 +78,31 @@ export function JobProgress({ path, started }: Props): VNode | null {
   )
 }
 
+/** The broker knows no more of a replay, so the page tells the last that it has heard. */
+function forgotten(last: Progress): Progress {
+  const text = 'the broker has restarted or changed its leader'
+  return { ...last, running: false, ended_because: { text } }
+}
+
+function replayText(progress: Progress): string {
+  const { ended_because: cause, left, moved, next, skipped_because: reasons = [] } = progress
+  const done = `${counted(moved, 'message')} replayed`
+  if (progress.running) return `Under way: ${done}, ${counted(left, 'message')} left.`
+  const why = reasons.map(
+    ({ count, text }) => ` ${counted(count, 'message')} left out because ${text}.`,
+  )
+  const how = cause ? `Ended early, because ${cause.text}` : progress.stopped ? 'Stopped' : 'Done'
+  const rest =
+    left > 0 ? ` The rest of the range is from offset ${next} to ${next + left - 1}.` : ''
+  return `${how}: ${done}.${why.join('')}${rest}`
+}
+
 /** `isCounted`: the job was told how many messages there are. A script's search is not, so its `left` is a bound. */
 function textOf(progress: Progress, isCounted: boolean): string {
   const { action, left, moved, running, skipped, skipped_because: reasons = [], stopped } = progress
   if (action === undefined)
     return 'Interrupted: the broker has restarted or changed its leader. Messages that the job had not reached are still here.'
+  if (action === 'replay') return replayText(progress)
   const parts = [
     `${counted(moved, 'message')} ${action === 'delete' ? 'deleted' : 'moved'}`,
     ...(skipped > 0 ? [`${counted(skipped, 'message')} stayed`] : []),

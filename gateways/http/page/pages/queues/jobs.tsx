@@ -116,12 +116,12 @@ const places = [
   ['exchange', 'To its exchange, by its routing key: all queues bound there get it'],
 ] as const
 
-function rateIn(fields: FormData): { readonly rate?: number } {
+export function rateIn(fields: FormData): { readonly rate?: number } {
   const text = textIn(fields, 'rate')
   return text === '' ? {} : { rate: Number(text) }
 }
 
-function RateField(): VNode {
+export function RateField(): VNode {
   return (
     <TextField
       label="Messages a second"
@@ -212,7 +212,7 @@ function DeleteForm({ queue, selection, start }: FormProps): VNode {
 }
 
 /** Offers queues by what is typed, since there can be very many. */
-function DestinationField({ queue }: { readonly queue: Queue }): VNode {
+export function DestinationField({ queue }: { readonly queue: Queue }): VNode {
   const [typed, setTyped] = useState('')
   const query = new URLSearchParams({ page: '1', page_size: '20', columns: 'name', name: typed })
   const { data } = useLive<{ readonly items: readonly { readonly name: string }[] }>(

@@ -6,6 +6,7 @@ import { DeclareButton } from '../../parts/declare-button.tsx'
 import { ListTable } from '../../parts/list-table.tsx'
 import { EmptyState } from '../../parts/notice.tsx'
 import { PageHeader } from '../../parts/section.tsx'
+import { MigrationNotice } from '../migration/notice.tsx'
 import { queueColumns } from './columns.tsx'
 import { FirstMessage } from './first-message.tsx'
 import { NewQueue } from './new-queue.tsx'
@@ -18,6 +19,7 @@ export function QueuesPage(): VNode {
       <PageHeader title="Queues and Streams">
         <DeclareButton label="Add a queue">{(props) => <NewQueue {...props} />}</DeclareButton>
       </PageHeader>
+      <MigrationNotice vhost={chosenVhost.value} />
       <ListTable
         noun="queues"
         path={listPath('queues')}

@@ -11,13 +11,13 @@ import type { DeclareProps } from '../../parts/declare-button.tsx'
 import { CheckField, Form, SelectField, TextField, textIn } from '../../parts/form.tsx'
 import { VhostField } from '../../parts/vhost-field.tsx'
 
-const types = [
+export const types = [
   ['classic', 'Classic: fast, for most work'],
   ['quorum', 'Quorum: counts failed deliveries, always durable'],
   ['stream', 'Stream: keeps messages, to be read again and again'],
 ] as const
 
-const knownArguments: KnownArguments = {
+export const knownArguments: KnownArguments = {
   'x-message-ttl': 'Number',
   'x-expires': 'Number',
   'x-max-length': 'Number',

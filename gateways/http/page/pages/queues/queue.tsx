@@ -13,9 +13,11 @@ import { EmptyState, ErrorNotice } from '../../parts/notice.tsx'
 import { bytes, count, rate } from '../../parts/numbers.ts'
 import { chosenRange } from '../../parts/range-choice.tsx'
 import { Figure, PageHeader } from '../../parts/section.tsx'
+import { MigrationNotice } from '../migration/notice.tsx'
 import { StreamMessages } from '../streams/messages.tsx'
 import { StreamFigures, StreamProgress } from '../streams/offsets.tsx'
 import { QueueActs } from './acts.tsx'
+import { AlterationNotices } from './alteration.tsx'
 import { QueueBindings } from './bindings.tsx'
 import { QueueConsumers } from './consumers.tsx'
 import { QueueDeadLetters } from './dead-letters.tsx'
@@ -59,7 +61,9 @@ export function QueuePage({ names }: PageProps): VNode | null {
       >
         <QueueActs queue={queue} path={path} />
       </PageHeader>
+      <MigrationNotice vhost={vhost} queue={name} />
       <ErrorNotice error={error} />
+      <AlterationNotices queue={queue} path={path} />
       <QueueGrowth queue={queue} path={path} />
       <QueueFigures queue={queue} path={path} />
       <MessageCharts

@@ -1,4 +1,4 @@
-// The messages of a stream: looked at from any place, searched, and published.
+// The messages of a stream: looked at from any place, searched, replayed, and published.
 
 import type { VNode } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
@@ -11,9 +11,11 @@ import { EmptyState, ErrorNotice } from '../../parts/notice.tsx'
 import { count, counted } from '../../parts/numbers.ts'
 import { PublishForm } from '../../parts/publish-form.tsx'
 import { Section } from '../../parts/section.tsx'
+import { JobProgress } from '../queues/job-progress.tsx'
 import { LiveTail } from '../queues/tail.tsx'
 import type { Place } from './place-fields.tsx'
 import { PlaceFields } from './place-fields.tsx'
+import { ReplayForm } from './replay.tsx'
 import type { StreamPage } from './types.ts'
 
 interface Props {
@@ -35,6 +37,7 @@ const shownBytes = 16_384
 
 export function StreamMessages({ path, queue }: Props): VNode | null {
   const { publish: mayPublish = false, read: mayRead = false } = queue.permissions ?? {}
+  const [started, setStarted] = useState(0)
   if (!mayRead && !mayPublish) return null
   const { name, vhost } = queue
   return (
@@ -47,6 +50,20 @@ export function StreamMessages({ path, queue }: Props): VNode | null {
               {() => <LiveTail path={path} vhost={vhost} />}
             </DialogButton>
           )}
+          {mayRead && mayPublish && (
+            <DialogButton label="Replay">
+              {(close) => (
+                <ReplayForm
+                  queue={queue}
+                  path={path}
+                  onStart={() => {
+                    setStarted(started + 1)
+                    close()
+                  }}
+                />
+              )}
+            </DialogButton>
+          )}
           {mayPublish && (
             <DialogButton label="Publish a message">
               {(close) => (
@@ -57,6 +74,7 @@ export function StreamMessages({ path, queue }: Props): VNode | null {
         </>
       }
     >
+      {mayRead && <JobProgress path={path} started={started} />}
       {mayRead && <Reader path={path} queue={queue} />}
     </Section>
   )
@@ -96,7 +114,13 @@ function Reader({ path, queue }: Props): VNode {
   return (
     <>
       <form class="stream-place" onSubmit={submit}>
-        <PlaceFields label="Begin at" end={`The last ${pageSize}`} place={place} choose={choose} />
+        <PlaceFields
+          label="Begin at"
+          first="The oldest message"
+          end={`The last ${pageSize}`}
+          place={place}
+          choose={choose}
+        />
         <TextField label="Text in body, id or headers" name="search" />
         <button type="submit" class="button" disabled={isBusy}>
           Look at messages

@@ -12,20 +12,17 @@ export interface Place {
 
 interface Props {
   readonly label: string
-  /** What the end of the stream is called. */
-  readonly end: string
+  /** What the ends of the stream are called. One that is not named is not offered. */
+  readonly first?: string
+  readonly end?: string
   readonly place: Place
   choose(place: Place): void
 }
 
-export function PlaceFields({ choose, end, label, place: { kind } }: Props): VNode {
+export function PlaceFields({ choose, end, first, label, place: { kind } }: Props): VNode {
   const id = useId()
-  const options = [
-    ['end', end],
-    ['first', 'The oldest message'],
-    ['offset', 'An offset'],
-    ['time', 'A time'],
-  ] as const
+  const names = { end, first, offset: 'An offset', time: 'A time' }
+  const options = Object.entries(names).filter((each): each is [string, string] => !!each[1])
   const type = (value: number): void => choose({ kind, value: value >= 0 ? value : undefined })
   return (
     <>

@@ -55,7 +55,13 @@ function ResetForm(props: Props & { close(): void }): VNode {
       {props.stored.in_use && (
         <p class="notice">Stop the consumer first: it would store its own offset again.</p>
       )}
-      <PlaceFields label="Go on at" end="The end" place={place} choose={choose} />
+      <PlaceFields
+        first="The oldest message"
+        label="Go on at"
+        end="The end"
+        place={place}
+        choose={choose}
+      />
       <ErrorNotice error={atTime.error} />
       {isValid && (
         <div class="lost">

@@ -8,6 +8,7 @@ import { Name } from '../../parts/name.tsx'
 import { EmptyState, ErrorNotice } from '../../parts/notice.tsx'
 import { counted } from '../../parts/numbers.ts'
 import { PageHeader, Section } from '../../parts/section.tsx'
+import { MigrationNotice } from '../migration/notice.tsx'
 import type { Graph } from './graph.ts'
 import { graphOf } from './graph.ts'
 import { TopologyPicture } from './picture.tsx'
@@ -47,6 +48,7 @@ function VhostTopology({ vhost }: { readonly vhost: string }): VNode {
           </span>
         }
       />
+      <MigrationNotice vhost={vhost} />
       <ErrorNotice error={error} />
       {topology !== undefined && <TopologyView topology={topology} />}
     </>
