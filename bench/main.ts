@@ -1,25 +1,31 @@
-/** `npm run bench`: Warren and a peer under the same loads, in turns. `--help` lists the options. */
+/** `npm run bench`: Warren and its peers under the same loads, in turns. `--help` lists the options. */
 
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { basename, join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { findPackageJSON } from 'node:module'
+import { dirname, join } from 'node:path'
+import { clusterWarmup, measureClusters } from './cluster/measure.ts'
 import type { Broker } from './peers/broker.ts'
+import { exitOnSignals } from './peers/broker.ts'
 import { startBrokers } from './runner/brokers.ts'
-import { renderChart } from './runner/chart.ts'
 import type { Report } from './runner/measure.ts'
-import { measureAll } from './runner/measure.ts'
+import { measureAll, subjectOf } from './runner/measure.ts'
 import type { RunnerOptions } from './runner/options.ts'
 import { parseRunnerOptions, runnerHelp } from './runner/options.ts'
+import { writePage } from './runner/page.ts'
 import { Progress } from './runner/progress.ts'
-import { describeMachine, renderBroker, renderResults, renderTable } from './runner/report.ts'
-import { renderSeries } from './runner/series-chart.ts'
+import { describeMachine, renderBroker, renderTable } from './runner/report.ts'
+import { clusterRows, sections } from './runner/sections.ts'
 import { allScenarios } from './scenarios/all.ts'
+import type { Scenario } from './scenarios/scenario.ts'
 
 // A reader such as `head` closes the pipe when it has enough. The run goes on, so that its brokers are stopped.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error
 })
 process.exitCode = await main(process.argv.slice(2))
+// The clients of a cluster that has failed may go on waiting.
+process.stdout.write('', () => process.exit())
 
 /** Exit codes: 0 done, 1 something could not be measured, 2 bad command line. */
 async function main(args: readonly string[]): Promise<number> {
@@ -29,18 +35,14 @@ async function main(args: readonly string[]): Promise<number> {
   }
   let options: RunnerOptions
   try {
-    options = parseRunnerOptions(args, sourceFolder())
+    options = parseRunnerOptions(args, join(dirname(manifestOf(import.meta.url)), 'docs/reference'))
   } catch (error) {
     process.stderr.write(
       `${error instanceof Error ? error.message : String(error)}\n\n${runnerHelp}`,
     )
     return 2
   }
-  const scenarios = allScenarios.filter(({ name, onDemand }) =>
-    options.only.length === 0
-      ? onDemand !== true
-      : options.only.some((pattern) => new RegExp(pattern).test(name)),
-  )
+  const scenarios = chosenScenarios(options)
   if (options.list || scenarios.length === 0) {
     for (const { name, metrics } of allScenarios) {
       process.stdout.write(`${name.padEnd(26)} ${metrics[0]?.title}\n`)
@@ -49,23 +51,34 @@ async function main(args: readonly string[]): Promise<number> {
   }
   const brokers: Broker[] = []
   const stop = async (): Promise<void> => {
-    await Promise.all(brokers.map((broker) => broker.stop()))
+    await Promise.all(brokers.splice(0).map((broker) => broker.stop()))
   }
-  process.once('SIGINT', () => {
-    stop().then(
-      () => process.exit(130),
-      () => process.exit(130),
-    )
-  })
+  exitOnSignals()
   try {
     const progress = new Progress()
     await startBrokers(options, progress, brokers)
-    const [warren, peer] = brokers.map((broker) => ({ broker, max: undefined }))
+    const [warren, ...peers] = brokers.map(subjectOf)
     if (warren === undefined) throw new Error('Warren did not start')
-    const report = await measureAll(scenarios, warren, peer, options, progress)
-    publish(report, brokers, options, ['npm run bench --', ...args].join(' '))
-    const missed = options.check && report.rows.some(({ met }) => met === false)
-    return report.failures.length === 0 && !missed ? 0 : 1
+    const report = await measureAll(scenarios, warren, peers, options, progress)
+    print(report, brokers)
+    const { out } = options
+    if (out === undefined) return report.failures.length === 0 ? 0 : 1
+    const run = {
+      ...report,
+      brokers: [...brokers],
+      programs: [amqplibVersion()],
+      command: ['npm run bench', ...(args.length > 0 ? ['--', ...args] : [])].join(' '),
+      options,
+    }
+    // Whatever happens to the cluster, there is a page.
+    writePage(out, run)
+    await stop()
+    const cluster = await measureCluster(options, progress)
+    const failures = [...run.failures, ...cluster.failures]
+    const programs = [...run.programs, ...cluster.programs]
+    writePage(out, { ...run, rows: [...run.rows, ...cluster.rows], failures, programs })
+    progress.note(`the page is in ${out}`)
+    return failures.length === 0 ? 0 : 1
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`)
     return 1
@@ -74,43 +87,49 @@ async function main(args: readonly string[]): Promise<number> {
   }
 }
 
-function publish(
-  report: Report,
-  brokers: readonly Broker[],
-  options: RunnerOptions,
-  command: string,
-): void {
-  const [warren, peer] = brokers
-  if (warren === undefined) return
+function chosenScenarios(options: RunnerOptions): readonly Scenario[] {
+  return allScenarios.filter(({ name }) => isChosen(name, options))
+}
+
+function isChosen(name: string, { only }: RunnerOptions): boolean {
+  return only.length > 0
+    ? only.some((pattern) => new RegExp(pattern).test(name))
+    : sections.some(({ scenarios }) => scenarios.includes(name))
+}
+
+function print({ rows, failures }: Report, brokers: readonly Broker[]): void {
   const lines = [
     describeMachine(),
     ...brokers.map(renderBroker),
     '',
-    renderTable(report.rows, warren, peer),
-    ...report.failures.map(
-      ({ scenario, label, text }) => `not measured: ${scenario}, ${label}: ${text}`,
+    renderTable(
+      rows,
+      brokers.map(({ label }) => label),
     ),
+    ...failures.map(({ scenario, label, text }) => `not measured: ${scenario}, ${label}: ${text}`),
   ]
   process.stdout.write(`${lines.join('\n')}\n`)
-  if (options.out === undefined) return
-  mkdirSync(options.out, { recursive: true })
-  const page = join(options.out, 'RESULTS.md')
-  // The sections below the first table come from other commands, so they stay.
-  const [sections = ''] = /\n## .*/s.exec(existsSync(page) ? readFileSync(page, 'utf8') : '') ?? []
-  writeFileSync(page, renderResults(report, brokers, options, command) + sections)
-  const against = peer === undefined ? '' : ` against ${peer.version}`
-  const title = `${warren.version}${against}: times better (log scale)`
-  for (const drawing of report.drawings) {
-    writeFileSync(join(options.out, drawing.file), renderSeries(drawing))
-  }
-  if (report.rows.some((row) => row.ratio !== undefined)) {
-    writeFileSync(join(options.out, 'chart.svg'), renderChart(report.rows, title))
-  }
 }
 
-/** `bench/` in the sources, also when this file runs from `dist/bench/`. */
-function sourceFolder(): string {
-  const here = fileURLToPath(new URL('.', import.meta.url))
-  const root = resolve(here, '..')
-  return basename(root) === 'dist' ? resolve(root, '..', 'bench') : here
+/** The page has a cluster if NATS_SERVER names that program. */
+async function measureCluster(
+  options: RunnerOptions,
+  progress: Progress,
+): Promise<Report & { programs: readonly string[] }> {
+  const { peer, rounds, seconds } = options
+  const natsServer = process.env['NATS_SERVER']
+  if (natsServer === undefined || !isChosen('cluster', options) || peer.kind !== 'auto')
+    return { rows: [], failures: [], programs: [] }
+  const version = execFileSync(natsServer, ['--version'], { encoding: 'utf8' })
+  const run = { only: clusterRows, rounds, seconds, warmup: clusterWarmup, settings: [] }
+  const report = await measureClusters({ ...run, peer: peer.kind }, progress)
+  return { ...report, programs: [version.trim().replace(': v', ' ')] }
+}
+
+function amqplibVersion(): string {
+  return `amqplib ${JSON.parse(readFileSync(manifestOf('amqplib'), 'utf8')).version}`
+}
+
+function manifestOf(specifier: string): string {
+  return findPackageJSON(specifier, import.meta.url) as string
 }

@@ -28,7 +28,7 @@ const { values } = parseArgs({
 
 /** The lines of the log that are waited for. */
 const milestones = ['listening: amqp', 'Server startup complete']
-/** A broker writes its code cache two seconds after its first start. */
+/** The first run fills the compile cache, also with what is loaded after the start. */
 const firstRunMs = 4000
 
 const listeners = Object.values(serviceListeners)

@@ -4,8 +4,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
-import { signalNatsServer } from '../../core/feed/nats-server.ts'
+import { connect } from 'amqplib'
+import { signalNatsServer } from '../../core/cluster/nats/nats-server.ts'
+import { natsFolder } from '../../core/cluster/node/cluster-directory.ts'
 import { serviceListeners } from '../../shared/config/services.ts'
 import { freePort } from '../../test/support/free-port.ts'
 import type { Broker } from '../peers/broker.ts'
@@ -131,6 +132,16 @@ function callApi(
 export async function callOrThrow(...request: Parameters<typeof callApi>): Promise<void> {
   const answer = await callApi(...request)
   if (!answer.ok) throw new Error(`${request[1]}: ${await answer.text()}`)
+}
+
+/** Returns the name of a new queue that `node` leads, if it leads any. */
+export async function declareQuorumQueue(cluster: Cluster, node: Broker): Promise<string> {
+  const queue = `${await cluster.runOn(node)}.q0`
+  const connection = await connect({ hostname: '127.0.0.1', port: node.target.port })
+  const channel = await connection.createChannel()
+  await channel.assertQueue(queue, { arguments: { 'x-queue-type': 'quorum' } })
+  await connection.close()
+  return queue
 }
 
 let runs = 0

@@ -4,11 +4,11 @@ import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from 'amqplib'
 import type { MqttClient } from 'mqtt'
-import { signalProcess } from '../../core/feed/nats-server.ts'
+import { signalProcess } from '../../core/cluster/nats/nats-server.ts'
 import { declareStreams, fill } from '../load/housekeeping.ts'
 import type { Broker } from '../peers/broker.ts'
 import type { Cluster } from './clusters.ts'
-import { callOrThrow } from './clusters.ts'
+import { callOrThrow, declareQuorumQueue } from './clusters.ts'
 import { connectFleet } from './fleet.ts'
 
 export type Fault = {
@@ -59,19 +59,13 @@ export async function measureFailover(
   const clients = await subscribe([other, third], subscribers)
   const [device] = await subscribe([other], Math.min(1, retained))
   await retain(device, retained)
-  const queue = `${await cluster.runOn(bystander ? third : leader)}.q0`
-  const declarer = await connect({
-    hostname: '127.0.0.1',
-    port: (bystander ? third : leader).target.port,
-  })
-  await (await declarer.createChannel()).assertQueue(queue, {
-    arguments: { 'x-queue-type': 'quorum' },
-  })
-  await declarer.close()
+  const queue = await declareQuorumQueue(cluster, bystander ? third : leader)
   const connection = await connect(
     { hostname: '127.0.0.1', port: other.target.port },
     { noDelay: true },
   )
+  // The call that is waited for fails too, and ends only this row.
+  connection.on('error', () => {})
   const channel = await connection.createConfirmChannel()
   const publish = async (count: number): Promise<void> => {
     for (let i = 0; i < count; i++) channel.sendToQueue(queue, body, { persistent: true })

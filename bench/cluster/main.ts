@@ -1,30 +1,15 @@
 import { parseArgs } from 'node:util'
-import type { Chore } from '../load/housekeeping.ts'
-import {
-  deleteStream,
-  longestConfirmBeside,
-  purgeQueue,
-  rollStreams,
-} from '../load/housekeeping.ts'
-import type { LoadOptions } from '../load/options.ts'
-import { cpuUsOf } from '../load/process-cpu.ts'
-import type { LoadResult } from '../load/result.ts'
-import type { Broker } from '../peers/broker.ts'
 import { exitOnSignals } from '../peers/broker.ts'
-import { findRabbitmq } from '../peers/rabbitmq.ts'
 import { answerHelp } from '../runner/help.ts'
-import { runLoad } from '../runner/run-load.ts'
-import { median, medianRatio } from '../runner/statistics.ts'
-import type { Cluster } from './clusters.ts'
-import { startRabbitmqCluster, startWarrenCluster } from './clusters.ts'
-import { measureFailover } from './failover.ts'
-import { measureReturn, measureWills } from './fleet.ts'
-import { measureManyStreams } from './many-streams.ts'
+import { Progress } from '../runner/progress.ts'
+import { renderTable } from '../runner/report.ts'
+import { clusterWarmup, measureClusters } from './measure.ts'
 
 answerHelp(`Measures three nodes of Warren beside three of RabbitMQ, if it is found (see bench/peers/rabbitmq.ts).
 
-  node dist/bench/cluster/main.js [--only PATTERN] [--rounds 3] [--seconds 3] [--warmup 15] [--alone] [--set key=value]
+  node dist/bench/cluster/main.js [--only PATTERN] [--rounds 3] [--seconds 3] [--warmup ${clusterWarmup}] [--alone] [--set key=value]
 
+PATTERN is matched against the titles in bench/cluster/rows.ts.
 With --versus key=value, a second cluster of Warren with that setting on top takes the place of RabbitMQ.
 With --against-build FOLDER, that cluster runs the build of another checkout.`)
 
@@ -33,7 +18,7 @@ const { values } = parseArgs({
     only: { type: 'string', default: '' },
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '3' },
-    warmup: { type: 'string', default: '15' },
+    warmup: { type: 'string', default: String(clusterWarmup) },
     set: { type: 'string', multiple: true, default: [] },
     versus: { type: 'string', multiple: true, default: [] },
     'against-build': { type: 'string' },
@@ -41,202 +26,20 @@ const { values } = parseArgs({
   },
 })
 
-/** Unless `options` name another node, the clients are on the one that leads their queue. */
-async function load(cluster: Cluster, options: Partial<LoadOptions>): Promise<LoadResult> {
-  const [leader] = (await cluster.leaderFirst()) as [Broker]
-  const shape = { queueType: 'quorum', persistent: true, confirm: 1000, ack: '100', prefetch: 1000 }
-  return runLoad({
-    ...leader.target,
-    run: options.run ?? (await cluster.runOn(leader)),
-    ...shape,
-    warmup: 1,
-    seconds: Number(values.seconds),
-    ...options,
-  })
-}
-
-async function singleConfirm(cluster: Cluster): Promise<number> {
-  return (await load(cluster, { size: 1024, confirm: 1 })).confirmUs?.p50 ?? Number.NaN
-}
-
-/** The nodes of RabbitMQ run without its plugin for streams here. */
-async function streamOnFollower(cluster: Cluster, consumers: number): Promise<number> {
-  const [, follower] = await cluster.leaderFirst()
-  if (follower?.target.streamPort === undefined) return Number.NaN
-  return (await load(cluster, { ...follower.target, mode: 'log', size: 1024, consumers }))
-    .deliveredPerS
-}
-
-/** Each node has a publisher and a consumer of one queue, which it leads if it leads any. */
-async function loadAllNodes(cluster: Cluster): Promise<{ perS: number; busiestUs: number }> {
-  const nodes = await cluster.leaderFirst()
-  const runs = await Promise.all(nodes.map((node) => cluster.runOn(node)))
-  const before = nodes.map(processorUs)
-  const results = await Promise.all(
-    nodes.map(({ target }, index) =>
-      load(cluster, { ...target, run: runs[index] as string, size: 1024, warmup: 0 }),
-    ),
-  )
-  const perS = results.reduce((sum, { deliveredPerS }) => sum + deliveredPerS, 0)
-  const used = nodes.map((node, index) => processorUs(node) - (before[index] as number))
-  return { perS, busiestUs: Math.max(...used) / (perS * Number(values.seconds)) }
-}
-
-/** Of a node's main process. For Warren, that is without its gateway and its nats-server. */
-function processorUs(node: Broker): number {
-  return cpuUsOf(node.pid?.() ?? 0) ?? Number.NaN
-}
-
-const transient = { queueType: 'classic', persistent: false, size: 1024 }
-
-/** The name of the queue alone would put it on another node than that of its clients. */
-async function loadHomeQueue(cluster: Cluster, options: Partial<LoadOptions>): Promise<LoadResult> {
-  const [, home, other] = (await cluster.leaderFirst()) as [Broker, Broker, Broker]
-  const run = await cluster.runOn(other)
-  return load(cluster, { ...home.target, run, ...transient, ...options })
-}
-
-async function largeFanOut(cluster: Cluster, options: Partial<LoadOptions>): Promise<number> {
-  const [, follower] = (await cluster.leaderFirst()) as [Broker, Broker]
-  const shape = { size: 65_536, exchange: 'fanout', queues: 50, consumers: 50, confirm: 10 }
-  return (await load(cluster, { ...follower.target, ...options, ...shape })).deliveredPerS
-}
-
-const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
-  'throughput, 16 B, msg/s': async (cluster) => (await load(cluster, { size: 16 })).deliveredPerS,
-  'throughput, 1 KiB, msg/s': async (cluster) =>
-    (await load(cluster, { size: 1024 })).deliveredPerS,
-  // Warren compresses what it replicates.
-  'throughput, 1 KiB of JSON, msg/s': async (cluster) =>
-    (await load(cluster, { size: 1024, bodies: 'json' })).deliveredPerS,
-  'throughput, 1 KiB of random bytes, msg/s': async (cluster) =>
-    (await load(cluster, { size: 1024, bodies: 'random' })).deliveredPerS,
-  'a backlog of 100,000 x 1 KiB fills, msg/s': async (cluster) =>
-    (await load(cluster, { mode: 'deep', size: 1024, messages: 100_000 })).publishedPerS,
-  'fan-out to 10 queues, 4 KiB of random bytes, deliveries/s': async (cluster) =>
-    (
-      await load(cluster, {
-        size: 4096,
-        bodies: 'random',
-        exchange: 'fanout',
-        queues: 10,
-        consumers: 10,
-        confirm: 100,
-      })
-    ).deliveredPerS,
-  'large fan-out to 50 quorum queues, 64 KiB, deliveries/s': (cluster) => largeFanOut(cluster, {}),
-  'large fan-out to 50 classic queues, 64 KiB, deliveries/s': (cluster) =>
-    largeFanOut(cluster, transient),
-  'a queue on each node, 1 KiB, msg/s': async (cluster) => (await loadAllNodes(cluster)).perS,
-  'a queue on each node, 1 KiB, µs for a message in the busiest main process': async (cluster) =>
-    (await loadAllNodes(cluster)).busiestUs,
-  'single confirm, p50, µs': singleConfirm,
-  'JetStream alone, or a single confirm of RabbitMQ, p50, µs': (cluster) =>
-    cluster.timeEngine?.(Number(values.seconds), 'near') ?? singleConfirm(cluster),
-  'JetStream alone with its leader on another node, or a single confirm of RabbitMQ, p50, µs': (
-    cluster,
-  ) => cluster.timeEngine?.(Number(values.seconds), 'far') ?? singleConfirm(cluster),
-  'JetStream behind a bare server, or a single confirm of RabbitMQ, p50, µs': (cluster) =>
-    cluster.timeEngine?.(Number(values.seconds), 'served') ?? singleConfirm(cluster),
-  'transient 1 KiB in a classic queue, msg/s': async (cluster) =>
-    (await load(cluster, transient)).deliveredPerS,
-  'transient 1 KiB in a classic queue, one confirm, p50, µs': async (cluster) =>
-    (await load(cluster, { ...transient, confirm: 1 })).confirmUs?.p50 ?? Number.NaN,
-  'classic queue on its home node, transient 1 KiB, msg/s': async (cluster) =>
-    (await loadHomeQueue(cluster, {})).deliveredPerS,
-  'classic queue on its home node, one confirm, p50, µs': async (cluster) =>
-    (await loadHomeQueue(cluster, { confirm: 1 })).confirmUs?.p50 ?? Number.NaN,
-  'stream clients on a follower, 1 KiB, 1 reader, msg/s': (cluster) => streamOnFollower(cluster, 1),
-  'stream clients on a follower, 1 KiB, 20 readers, msg/s': (cluster) =>
-    streamOnFollower(cluster, 20),
-  '500 streams beside a queue, longest confirm, ms': (cluster) => measureManyStreams(cluster, 500),
-  'housekeeping, 300 streams begin new segments, longest confirm, ms': (cluster) =>
-    measureBystander(cluster, rollStreams),
-  'housekeeping, a stream of 500 MB is deleted, longest confirm, ms': (cluster) =>
-    measureBystander(cluster, deleteStream),
-  'housekeeping, a queue of 500 MB is purged, longest confirm, ms': (cluster) =>
-    measureBystander(cluster, purgeQueue),
-  'failover, process killed, ms': (cluster) => measureFailover(cluster, { signal: 'SIGKILL' }),
-  'failover, machine frozen, ms': (cluster) =>
-    measureFailover(cluster, { signal: 'SIGSTOP', machine: true }),
-  'bystander, machine of another leader frozen, ms': (cluster) =>
-    measureFailover(cluster, { signal: 'SIGSTOP', machine: true, bystander: true }),
-  'failover, orderly stop, ms': (cluster) => measureFailover(cluster, { signal: 'SIGTERM' }),
-  'failover, drained, ms': async (cluster) =>
-    cluster.setDrained ? measureFailover(cluster, {}) : Number.NaN,
-  'process killed with a million messages, ms': (cluster) =>
-    measureFailover(cluster, { signal: 'SIGKILL', backlog: 1_000_000 }),
-  'process killed with 1000 short streams, ms': (cluster) =>
-    measureFailover(cluster, { signal: 'SIGKILL', streams: { count: 1000, messages: 1 } }),
-  'process killed with 10 streams of 250 MB, ms': (cluster) =>
-    measureFailover(cluster, { signal: 'SIGKILL', streams: { count: 10, messages: 15_000 } }),
-  'process killed with 100,000 bindings, ms': async (cluster) =>
-    cluster.nodes[0]?.target.managementPort
-      ? measureFailover(cluster, { signal: 'SIGKILL', bindings: 100_000 })
-      : Number.NaN,
-  'leader of another group killed among 100,000 bindings, ms': async (cluster) =>
-    values.set.includes('cluster.leaders=3') && cluster.nodes[0]?.target.managementPort
-      ? measureFailover(cluster, { signal: 'SIGKILL', bindings: 100_000, otherLeader: true })
-      : Number.NaN,
-  'drained with 100,000 bindings, ms': async (cluster) =>
-    cluster.setDrained ? measureFailover(cluster, { bindings: 100_000 }) : Number.NaN,
-  'process killed with 10,000 vhosts and users, ms': async (cluster) =>
-    cluster.nodes[0]?.target.managementPort
-      ? measureFailover(cluster, { signal: 'SIGKILL', tenants: 10_000 })
-      : Number.NaN,
-  // The nodes of RabbitMQ run without its plugin for MQTT here.
-  'process killed beside 5000 MQTT subscribers, ms': async (cluster) =>
-    cluster.nodes[0]?.target.mqttPort
-      ? measureFailover(cluster, { signal: 'SIGKILL', subscribers: 5000 })
-      : Number.NaN,
-  'process killed with 500,000 retained messages, ms': async (cluster) =>
-    cluster.nodes[0]?.target.mqttPort
-      ? measureFailover(cluster, { signal: 'SIGKILL', retained: 500_000 })
-      : Number.NaN,
-  'a fleet of 3000 MQTT devices resumes its sessions, ms': async (cluster) =>
-    cluster.nodes[0]?.target.mqttPort ? measureReturn(cluster, 3000) : Number.NaN,
-  'a fleet of 3000 MQTT devices vanishes, delay of the last will, ms': async (cluster) =>
-    cluster.nodes[0]?.target.mqttPort ? measureWills(cluster, 3000) : Number.NaN,
-}
-
-// Each node has handlers that end it with this process.
-process.setMaxListeners(30)
 exitOnSignals()
-const { versus, 'against-build': otherBuild } = values
-const hasSecond = versus.length > 0 || otherBuild !== undefined
-const rabbitmq = values.alone || hasSecond ? undefined : findRabbitmq(process.env)
-const clusters = await Promise.all([
-  startWarrenCluster(values.set),
-  ...(hasSecond
-    ? [startWarrenCluster([...values.set, ...versus, 'cluster.port=25872'], otherBuild)]
-    : []),
-  ...(rabbitmq ? [startRabbitmqCluster(rabbitmq)] : []),
-])
-// On two cores, it takes V8 some ten seconds of load to compile the code of all threads of three nodes.
-if (Number(values.warmup) > 0)
-  for (const cluster of clusters)
-    await load(cluster, { size: 1024, seconds: Number(values.warmup) })
-console.log(`| | ${clusters.map(({ nodes }) => nodes[0]?.label).join(' | ')} | ratio |`)
-for (const [name, measure] of Object.entries(rows)) {
-  if (!new RegExp(values.only).test(name)) continue
-  const results = clusters.map((): number[] => [])
-  for (let round = 0; round < Number(values.rounds); round++) {
-    for (const [index, cluster] of clusters.entries()) results[index]?.push(await measure(cluster))
-  }
-  const [ours = [], theirs] = results
-  const cells = results.map(
-    (all) => `${Math.round(median(all))} (${all.map(Math.round).join(', ')})`,
-  )
-  console.log(
-    `| ${name} | ${cells.join(' | ')} | ${theirs ? medianRatio(ours, theirs).toFixed(2) : ''} |`,
-  )
-}
-await Promise.all(clusters.flatMap(({ nodes }) => nodes.map((node) => node.stop())))
+const { versus: settings, 'against-build': checkout } = values
+const hasSecond = settings.length > 0 || checkout !== undefined
+const { rows, failures } = await measureClusters(
+  {
+    only: new RegExp(values.only),
+    rounds: Number(values.rounds),
+    seconds: Number(values.seconds),
+    warmup: Number(values.warmup),
+    settings: values.set,
+    peer: hasSecond ? { settings, checkout } : values.alone ? 'none' : 'auto',
+  },
+  new Progress(),
+)
+console.log(renderTable(rows, rows[0]?.figures.map(({ label }) => label) ?? []))
 // The connection to JetStream would be opened again for ever.
-process.exit(0)
-
-async function measureBystander(cluster: Cluster, chore: Chore): Promise<number> {
-  const [leader] = (await cluster.leaderFirst()) as [Broker]
-  const url = `amqp://127.0.0.1:${leader.target.port}`
-  return longestConfirmBeside(chore, url, await cluster.runOn(leader))
-}
+process.exit(failures.length === 0 ? 0 : 1)

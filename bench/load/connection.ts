@@ -16,12 +16,14 @@ export type Target = {
   readonly user: string
   readonly password: string
   readonly vhost: string
+  readonly tls?: boolean
   /** Of its other protocols, where they are not the usual ones. */
   readonly tlsPort?: number
   readonly stompPort?: number
   readonly streamPort?: number
   readonly webStompPort?: number
   readonly mqttPort?: number
+  readonly webMqttPort?: number
   readonly managementPort?: number
   readonly prometheusPort?: number
 }
@@ -94,7 +96,7 @@ export class LoadConnection {
         },
       },
     }
-    this.socket = target.tlsPort
+    this.socket = target.tls
       ? connectTls({ ...options, port: target.tlsPort, rejectUnauthorized: false }).setNoDelay()
       : connect(options)
     this.socket.on('error', (error) => this.#fail(error))

@@ -5,15 +5,15 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import autocannon from 'autocannon'
 import { openConnection } from './connection.ts'
 import type { LoadOptions } from './options.ts'
-import type { Counters, LoadResult } from './result.ts'
-import { resultBetween, usageNow } from './result.ts'
+import type { LoadResult } from './result.ts'
+import { roundsBetween, usageNow } from './result.ts'
 import { declareTopology, deleteTopology, planTopology } from './topology.ts'
 
 const CLOSE_TIMEOUT_MS = 5000
 /** How often autocannon looks whether it has been stopped. */
 const STOP_INTERVAL_MS = 50
 
-type Tally = { answers: number; bytes: number; failure: Error | undefined }
+type Tally = { answers: number; failure: Error | undefined }
 
 /**
  * Each connection asks again as soon as it has its answer. The queues of `options` exist all the while.
@@ -25,24 +25,24 @@ export async function runHttp(options: LoadOptions): Promise<LoadResult> {
   await control.openChannel(1)
   const topology = planTopology(options)
   await declareTopology(control, options, topology)
-  const tally: Tally = { answers: 0, bytes: 0, failure: undefined }
+  const tally: Tally = { answers: 0, failure: undefined }
   const clients = options.path.split(',').map((path) => startAsking(path, options, tally))
   await Promise.all(clients.map(firstOutcome))
   const setupSeconds = (performance.now() - startedAt) / 1000
   await sleep(options.warmup * 1000)
-  const before = { ...countersOf(tally), answers: tally.answers }
+  const before = { usage: usageNow(), rounds: tally.answers }
   await sleep(options.seconds * 1000)
-  const after = { ...countersOf(tally), answers: tally.answers }
+  const after = { usage: usageNow(), rounds: tally.answers }
   const failure =
     tally.failure ??
-    (after.answers > before.answers
+    (after.rounds > before.rounds
       ? undefined
       : new Error(`GET ${options.path}: no answer within ${options.seconds} s`))
   await Promise.all(clients.map(stopAsking))
   await deleteTopology(control, topology)
   await control.close(CLOSE_TIMEOUT_MS)
-  const result = resultBetween(options.mode, before, after, setupSeconds, failure)
-  return { ...result, roundsPerS: (after.answers - before.answers) / result.seconds }
+  if (failure !== undefined) throw failure
+  return roundsBetween(options.mode, before, after, setupSeconds)
 }
 
 function startAsking(path: string, options: LoadOptions, tally: Tally): autocannon.Instance {
@@ -59,9 +59,8 @@ function startAsking(path: string, options: LoadOptions, tally: Tally): autocann
     },
     () => {},
   )
-  client.on('response', (_client, status, bytes) => {
+  client.on('response', (_client, status) => {
     tally.answers++
-    tally.bytes += bytes
     if (status < 200 || status > 299)
       tally.failure ??= new Error(`GET ${path} was answered with ${status}`)
   })
@@ -80,8 +79,4 @@ async function stopAsking(client: autocannon.Instance): Promise<void> {
   const done = once(client, 'done')
   client.stop()
   await done
-}
-
-function countersOf({ bytes }: Tally): Counters {
-  return { usage: usageNow(), delivered: 0, published: 0, confirmed: 0, bytesRead: bytes }
 }

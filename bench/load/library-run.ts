@@ -5,38 +5,34 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Channel, ChannelModel, ConfirmChannel } from 'amqplib'
-import { connect } from 'amqplib'
+import { applicationTasks } from './application-tasks.ts'
 import { Histogram } from './histogram.ts'
+import { httpTasks } from './http-tasks.ts'
+import type { Task, Work } from './library-task.ts'
+import { finished, open, stockUp } from './library-task.ts'
 import type { LoadOptions } from './options.ts'
 import type { LoadResult } from './result.ts'
 import { roundsBetween, usageNow } from './result.ts'
-
-/** What is going on: rounds that are done, and how long each took. */
-type Work = { running: boolean; rounds: number; readonly times: Histogram }
-
-/** Declares what it needs, and gives what is to be measured. */
-type Task = (
-  options: LoadOptions,
-  connection: ChannelModel,
-  work: Work,
-) => Promise<() => Promise<void>>
 
 /** Counts rounds, with their times in microseconds where one is waited for. */
 export async function runLibrary(options: LoadOptions, onWarm?: () => void): Promise<LoadResult> {
   const startedAt = performance.now()
   const connection = await open(options)
   connection.on('error', () => {})
-  const work: Work = { running: true, rounds: 0, times: new Histogram() }
-  const task = tasks[options.mode]
+  const work: Work = { running: true, rounds: 0, stock: Infinity, times: new Histogram() }
+  // The libraries of other protocols take a while to load.
+  const task =
+    tasks[options.mode] ?? (await import('./protocol-tasks.ts')).protocolTasks[options.mode]
   if (task === undefined) throw new Error(`no task is called ${options.mode}`)
   const start = await task(options, connection, work)
   const setupSeconds = (performance.now() - startedAt) / 1000
   const done = start()
-  await Promise.race([done, sleep(options.warmup * 1000)])
+  // A broker that empties a backlog early is measured on its middle, without the cleaning up.
+  await Promise.race([done, pass(options.warmup, work, 0.25)])
   const before = { usage: usageNow(), rounds: work.rounds }
   work.times.reset()
   onWarm?.()
-  await Promise.race([done, sleep(options.seconds * 1000)])
+  await Promise.race([done, pass(options.seconds, work, 0.9)])
   const after = { usage: usageNow(), rounds: work.rounds }
   work.running = false
   const { times } = work
@@ -46,13 +42,10 @@ export async function runLibrary(options: LoadOptions, onWarm?: () => void): Pro
   return times.count === 0 ? result : { ...result, latencyUs: times.summary() }
 }
 
-function open({ host, password, port, user, vhost }: LoadOptions): Promise<ChannelModel> {
-  return connect({ hostname: host, port, username: user, password, vhost })
-}
-
-function finished(work: Work, startedAt: number): void {
-  work.rounds++
-  work.times.record((performance.now() - startedAt) * 1000)
+/** Waits for `seconds`, or until `share` of the stock is used. */
+async function pass(seconds: number, work: Work, share: number): Promise<void> {
+  const until = performance.now() + seconds * 1000
+  while (performance.now() < until && work.rounds < share * work.stock) await sleep(10)
 }
 
 const connectAndClose: Task = async (options, _, work) => async () => {
@@ -66,7 +59,7 @@ const connectAndClose: Task = async (options, _, work) => async () => {
 const askForReplies: Task = async (options, connection, work) => {
   const queue = `${options.run}.requests`
   const server = await connection.createChannel()
-  await server.assertQueue(queue, { autoDelete: true, durable: false })
+  await server.assertQueue(queue, { exclusive: true, durable: false })
   await server.consume(
     queue,
     (message) => {
@@ -94,7 +87,7 @@ const askForReplies: Task = async (options, connection, work) => {
 const awaitConfirms: Task = async (options, connection, work) => {
   const queue = `${options.run}.confirms`
   const channel: ConfirmChannel = await connection.createConfirmChannel()
-  await channel.assertQueue(queue, { durable: options.persistent })
+  await channel.assertQueue(queue)
   const body = Buffer.alloc(options.size)
   return async () => {
     while (work.running) {
@@ -107,17 +100,17 @@ const awaitConfirms: Task = async (options, connection, work) => {
   }
 }
 
-/** Takes and acknowledges `messages` messages that wait in the queue, each for itself. */
+/** Takes and acknowledges the messages that wait in the queue, each for itself. */
 const consumeBacklog: Task = async (options, connection, work) => {
   const queue = `${options.run}.backlog`
   const producer = await connection.createConfirmChannel()
-  await producer.assertQueue(queue, { durable: false })
+  await producer.assertQueue(queue)
   const body = Buffer.alloc(options.size)
-  for (let sent = 0; sent < options.messages; sent++) {
-    producer.sendToQueue(queue, body)
-    if (sent % 1000 === 0) await producer.waitForConfirms()
-  }
-  await producer.waitForConfirms()
+  await stockUp(options, work, async () => {
+    for (let i = 0; i < 1000; i++) producer.sendToQueue(queue, body)
+    await producer.waitForConfirms()
+    return 1000
+  })
   const channel = await connection.createChannel()
   await channel.prefetch(options.prefetch)
   return async () => {
@@ -126,7 +119,7 @@ const consumeBacklog: Task = async (options, connection, work) => {
         if (message === null) return
         channel.ack(message)
         work.rounds++
-        if (!work.running || work.rounds === options.messages) resolve()
+        if (!work.running || work.rounds === work.stock) resolve()
       })
     })
     await channel.close()
@@ -138,7 +131,7 @@ const consumeBacklog: Task = async (options, connection, work) => {
 const publishAtPace: Task = async (options, connection, work) => {
   const queue = `${options.run}.pace`
   const channel = await connection.createChannel()
-  await channel.assertQueue(queue, { autoDelete: true, durable: false })
+  await channel.assertQueue(queue, { exclusive: true, durable: false })
   const consume = ({ content }: { readonly content: Buffer }): void =>
     finished(work, content.readDoubleLE())
   await channel.consume(queue, (message) => message !== null && consume(message), { noAck: true })
@@ -199,6 +192,8 @@ async function overChannels(
 }
 
 const tasks: Readonly<Record<string, Task>> = {
+  ...applicationTasks,
+  ...httpTasks,
   'library-reply': askForReplies,
   'library-connect': connectAndClose,
   'library-confirm': awaitConfirms,

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { LoadConnection } from './connection.ts'
 import { openConnection } from './connection.ts'
 import { consumeAll, Filler } from './deep-run.ts'
+import { ask } from './http-api.ts'
 import type { LoadOptions } from './options.ts'
 import type { Counters, LoadResult } from './result.ts'
 import { resultBetween, usageNow } from './result.ts'
@@ -41,9 +42,8 @@ export async function runLink(given: LoadOptions): Promise<LoadResult> {
     ;[result] = await Promise.all([arrivals, consumeAll(consumer, options, 'to')])
   } else {
     await new Filler(publisher, options, 'from').run()
-    const here = `amqp:///${vhost}`
-    const uris = { 'src-uri': here, 'dest-uri': mode === 'link-local-shovel' ? here : uri }
-    const value = { ...uris, 'src-queue': 'from', 'dest-queue': 'to' }
+    const end = mode === 'link-local-shovel' ? `amqp:///${vhost}` : uri
+    const value = { 'src-uri': end, 'dest-uri': end, 'src-queue': 'from', 'dest-queue': 'to' }
     await ask(options, 'PUT', `parameters/shovel/${vhost}/bench`, { value })
     result = await timeArrivals(options, queued)
     await consumeAll(consumer, options, 'to')
@@ -81,23 +81,4 @@ async function timeArrivals(
 async function cleanUp(options: LoadOptions, connections: LoadConnection[]): Promise<void> {
   await Promise.all(connections.map((connection) => connection.close(30_000)))
   await ask(options, 'DELETE', `vhosts/${options.vhost}`)
-}
-
-async function ask(
-  { host, managementPort, password, user }: LoadOptions,
-  method: string,
-  path: string,
-  body: object = {},
-): Promise<string> {
-  const response = await fetch(`http://${host}:${managementPort}/api/${path}`, {
-    method,
-    headers: {
-      authorization: `Basic ${btoa(`${user}:${password}`)}`,
-      'content-type': 'application/json',
-    },
-    body: method.startsWith('P') ? JSON.stringify(body) : null,
-  })
-  const text = await response.text()
-  if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${text}`)
-  return text
 }

@@ -13,7 +13,6 @@ import type { DeepProgress } from './deep-run.ts'
 import { runDeep } from './deep-run.ts'
 import { runExpiry } from './expiry-run.ts'
 import { runHttpImport } from './http-import.ts'
-import { runHttp } from './http-run.ts'
 import { runLibrary } from './library-run.ts'
 import { runLink } from './link-run.ts'
 import { runLog, runReplay } from './log-run.ts'
@@ -34,7 +33,7 @@ try {
   const given = parseLoadOptions(process.argv.slice(2))
   // Left-overs of an earlier run must not count in this one.
   const options = given.run === '' ? { ...given, run: `bench.${process.pid}` } : given
-  watchBroker(options.brokerPid)
+  watchBroker(options.brokerPid, ...(options.otherPids.match(/\d+/g) ?? []).map(Number))
   const result = await run(options)
   process.stdout.write(`${JSON.stringify(result)}\n`)
   process.exit(result.error === undefined ? 0 : 1)
@@ -43,7 +42,7 @@ try {
   process.exit(2)
 }
 
-function run(options: LoadOptions): Promise<LoadResult> {
+async function run(options: LoadOptions): Promise<LoadResult> {
   if (options.mode === 'deep') return runDeep(options, sayProgress)
   if (options.mode === 'amqp10') return runAmqp10(options)
   if (options.mode === 'expiry') return runExpiry(options)
@@ -52,7 +51,8 @@ function run(options: LoadOptions): Promise<LoadResult> {
   if (options.mode === 'replay') return runReplay(options)
   if (options.mode === 'mqtt') return runMqtt(options)
   if (options.mode === 'mqtt-retained') return runRetained(options)
-  if (options.mode === 'http') return runHttp(options)
+  // autocannon takes a while to load.
+  if (options.mode === 'http') return (await import('./http-run.ts')).runHttp(options)
   if (options.mode === 'http-import') return runHttpImport(options)
   if (options.mode.startsWith('link-')) return runLink(options)
   if (options.mode.startsWith('library-')) return runLibrary(options)

@@ -11,19 +11,24 @@ export type LoadOptions = {
   readonly user: string
   readonly password: string
   readonly vhost: string
-  /** Unless this is 0, AMQP 0-9-1 is spoken over TLS on this port. */
+  /** AMQP 0-9-1 is spoken over TLS, on `tlsPort`. */
+  readonly tls: boolean
   readonly tlsPort: number
   /** Where STOMP is spoken, over TCP and over WebSocket. */
   readonly stompPort: number
   readonly webStompPort: number
   /** Where the stream protocol is spoken. */
   readonly streamPort: number
+  /** Where MQTT is spoken, over TCP and over WebSocket. */
   readonly mqttPort: number
+  readonly webMqttPort: number
   /** Where the HTTP API is served, and where the metrics for Prometheus. */
   readonly managementPort: number
   readonly prometheusPort: number
   /** The process whose CPU time is reported as that of the broker; 0: none. */
   readonly brokerPid: number
+  /** Those of the other nodes of its cluster, with commas between them. */
+  readonly otherPids: string
   /**
    * stream: publish and consume. stomp, mqtt, amqp10: the same by another protocol. deep: publish
    * `messages` messages, then consume them all. expiry: publish `messages` messages that expire at
@@ -34,8 +39,10 @@ export type LoadOptions = {
   readonly mode: LoadMode
   /** Of mode `mqtt`: of publishes and subscriptions. */
   readonly qos: number
-  /** Of mode `stomp`: over WebSocket. */
+  /** Of the modes `stomp`, `library-stomp` and `library-mqtt`: over WebSocket. */
   readonly web: boolean
+  /** Of the library modes: amqplib turns Nagle's algorithm off, as most other clients do. */
+  readonly noDelay: boolean
   readonly producers: number
   /** Consumers take the queues in turn. */
   readonly consumers: number
@@ -119,6 +126,22 @@ export const loadModes = [
   'library-pace',
   'library-declare',
   'library-bind',
+  'library-typical',
+  'library-ttl',
+  'library-rejected',
+  'library-headers',
+  'library-delay',
+  'library-deduplication',
+  'library-drain',
+  'library-get',
+  'library-transaction',
+  'library-request',
+  'library-mqtt',
+  'library-amqp10',
+  'library-stomp',
+  'library-stream',
+  'library-http-publish',
+  'library-http-get',
 ] as const
 export type LoadMode = (typeof loadModes)[number]
 
@@ -131,16 +154,20 @@ export const defaultLoadOptions: LoadOptions = {
   user: 'guest',
   password: 'guest',
   vhost: '/',
-  tlsPort: 0,
+  tls: false,
+  tlsPort: 5671,
   stompPort: 61613,
   webStompPort: 15674,
   streamPort: 5552,
   mqttPort: 1883,
+  webMqttPort: 15675,
   managementPort: 15672,
   prometheusPort: 15692,
   brokerPid: 0,
+  otherPids: '',
   qos: 0,
   web: false,
+  noDelay: false,
   mode: 'stream',
   producers: 1,
   consumers: 1,
@@ -213,16 +240,20 @@ export function parseLoadOptions(args: readonly string[]): LoadOptions {
     user: text('user'),
     password: text('password'),
     vhost: text('vhost'),
+    tls: flag('tls'),
     tlsPort: number('tlsPort'),
     stompPort: number('stompPort'),
     webStompPort: number('webStompPort'),
     streamPort: number('streamPort'),
     mqttPort: number('mqttPort'),
+    webMqttPort: number('webMqttPort'),
     managementPort: number('managementPort'),
     prometheusPort: number('prometheusPort'),
     brokerPid: number('brokerPid'),
+    otherPids: text('otherPids'),
     qos: Math.min(1, number('qos')),
     web: flag('web'),
+    noDelay: flag('noDelay'),
     mode: oneOf('mode', loadModes),
     producers: number('producers'),
     consumers: number('consumers'),

@@ -2,16 +2,37 @@
 
 import { readdirSync, readFileSync } from 'node:fs'
 
-/** Microseconds that all threads of `pid` have run; undefined if that is not known. */
+const tickUs = 10_000
+
+/**
+ * Microseconds that `pid` and its child processes have run; undefined if that is not known. The counters of
+ * single threads are finer than this one, but vanish when their thread ends.
+ */
 export function cpuUsOf(pid: number): number | undefined {
   try {
-    let nanoseconds = 0
-    for (const thread of readdirSync(`/proc/${pid}/task`)) {
-      const text = readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'latin1')
-      nanoseconds += Number.parseInt(text, 10)
-    }
-    return nanoseconds / 1000
+    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1')
+    // The name can contain spaces. The four are utime, stime, cutime and cstime.
+    const ticks = stat
+      .slice(stat.lastIndexOf(')') + 2)
+      .split(' ')
+      .slice(11, 15)
+    return childrenOf(pid).reduce(
+      (sum, child) => sum + (cpuUsOf(child) ?? 0),
+      ticks.reduce((sum, count) => sum + Number(count) * tickUs, 0),
+    )
   } catch {
     return undefined
   }
+}
+
+function childrenOf(pid: number): number[] {
+  return readdirSync(`/proc/${pid}/task`).flatMap((thread) => {
+    try {
+      const text = readFileSync(`/proc/${pid}/task/${thread}/children`, 'latin1')
+      return text.match(/\d+/g)?.map(Number) ?? []
+    } catch {
+      // The thread has just ended.
+      return []
+    }
+  })
 }

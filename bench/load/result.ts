@@ -39,24 +39,26 @@ export type LoadResult = {
 export type Usage = {
   readonly atMs: number
   readonly cpuUs: number
-  readonly brokerUs: number | undefined
+  /** NaN if the broker's process is not known. */
+  readonly brokerUs: number
 }
 
-let brokerPid = 0
+let brokerPids: readonly number[] = [0]
 
-/** From now on, `usageNow` also tells the CPU time of this process. */
-export function watchBroker(pid: number): void {
-  brokerPid = pid
+/** From now on, `usageNow` also tells the CPU time of these processes. */
+export function watchBroker(...pids: readonly number[]): void {
+  brokerPids = pids
 }
 
 function brokerUsEach(before: Usage, after: Usage, count: number): number | undefined {
-  if (before.brokerUs === undefined || after.brokerUs === undefined || count === 0) return undefined
-  return (after.brokerUs - before.brokerUs) / count
+  const each = (after.brokerUs - before.brokerUs) / count
+  return Number.isFinite(each) ? each : undefined
 }
 
 export function usageNow(): Usage {
   const { user, system } = process.cpuUsage()
-  return { atMs: performance.now(), cpuUs: user + system, brokerUs: cpuUsOf(brokerPid) }
+  const brokerUs = brokerPids.reduce((sum, pid) => sum + (cpuUsOf(pid) ?? Number.NaN), 0)
+  return { atMs: performance.now(), cpuUs: user + system, brokerUs }
 }
 
 /** What the clients of a run have done by one moment, to be subtracted. */

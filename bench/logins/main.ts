@@ -10,22 +10,19 @@ import type { Broker } from '../peers/broker.ts'
 import { findRabbitmq, startRabbitmq } from '../peers/rabbitmq.ts'
 import { mainOfBuild, ownMain, startWarren } from '../peers/warren.ts'
 import { answerHelp } from '../runner/help.ts'
-import { median, medianRatio } from '../runner/statistics.ts'
-import { runOnlyWhenIdle } from './idle-class.ts'
+import { median } from '../runner/statistics.ts'
 
 const backends = ['sha256', 'scrypt', 'ldap', 'http', 'oauth2']
 /** The code of the flows is compiled meanwhile, which would raise the p99 before the first storm. */
 const warmUpMs = 3000
+const p99MsMax = 50
 
-answerHelp(`The login storm: the latency of a steady flow of messages while 2,000 clients log in at once, against
-that of the seconds before. sha256 needs no backend, so it shows what new connections cost anyway.
-A second flow goes through a broker that no storm reaches, so it shows what the machine does meanwhile.
-rabbitmq runs only when it is named.
+answerHelp(`The login storm: the latency of a steady flow of messages while 2,000 clients log in at once. The exit code
+is 1 unless its p99 stays under ${p99MsMax} ms with each backend, and no login is refused. Figures are medians of the rounds.
+sha256 needs no backend, so it shows what new connections cost anyway. rabbitmq runs only when it is named.
 
   node dist/bench/logins/main.js [--rounds 3] [--clients 2000] [--set key=value] [BACKEND ...]
 
-  --idle                  the broker with the storm gets only processor time that nobody else wants. The
-                          control then shows the best that a separate process for logins could achieve.
   --against-build FOLDER  compares the first storm after a start with that of another checkout, in turns
 
 The backends are ${backends.join(', ')}.`)
@@ -36,7 +33,6 @@ const { positionals, values: options } = parseArgs({
     rounds: { type: 'string', default: '3' },
     clients: { type: 'string', default: '2000' },
     set: { type: 'string', multiple: true, default: [] },
-    idle: { type: 'boolean', default: false },
     'against-build': { type: 'string' },
   },
 })
@@ -101,8 +97,6 @@ interface Round {
   readonly refused: number
   readonly before: readonly number[]
   readonly during: readonly number[]
-  readonly controlBefore: readonly number[]
-  readonly controlDuring: readonly number[]
 }
 
 /** Starts a broker, and sends it `count` storms. */
@@ -115,63 +109,64 @@ async function runStorms(backend: string, main: string, count: number): Promise<
   }
   const [settings] = await once(storm, 'message')
   const args = [...settings, ...options.set].flatMap((setting) => ['--set', setting])
-  const [broker, spared] = [await startBroker(backend, args, main), await startWarren('spared', [])]
-  if (options.idle && !runOnlyWhenIdle(broker.pid?.() ?? -1))
-    throw new Error('--idle needs Linux, the program chrt, and a broker that is Warren')
-  const [flow, control] = [await startFlow(broker.target), await startFlow(spared.target)]
+  const broker = await startBroker(backend, args, main)
+  const flow = await startFlow(broker.target)
   await sleep(warmUpMs)
   const rounds: Round[] = []
   while (rounds.length < count) {
     if (backend !== 'rabbitmq') await setUser(broker.target, backend)
     await sleep(1000)
-    for (const each of [flow, control]) each.take()
+    flow.take()
     await sleep(2000)
-    const calm = { before: flow.take(), controlBefore: control.take() }
+    const before = flow.take()
     const startedAt = performance.now()
     const refused = Number(await ask(broker.target))
     const seconds = (performance.now() - startedAt) / 1000
-    rounds.push({ seconds, refused, ...calm, during: flow.take(), controlDuring: control.take() })
+    rounds.push({ seconds, refused, before, during: flow.take() })
     await ask('close')
   }
   storm.disconnect()
-  await Promise.all([flow.stop(), control.stop()])
-  await Promise.all([broker.stop(), spared.stop()])
+  await flow.stop()
+  await broker.stop()
   return rounds
 }
 
-function rowOf(label: string, rounds: readonly Round[]): string {
-  const column = (name: Exclude<keyof Round, 'seconds' | 'refused'>, figure = p99): number[] =>
-    rounds.map((round) => figure(round[name]))
-  const figures = [
-    median(rounds.map(({ seconds }) => seconds)),
-    ...[column('before', median), column('during', median)].map(median),
-    ...[column('before'), column('during'), column('controlDuring')].map(median),
-    medianRatio(column('during'), column('before')),
-    medianRatio(column('controlDuring'), column('controlBefore')),
-  ]
-  const refused = rounds.reduce((sum, round) => sum + round.refused, 0)
-  return `| ${label} | ${refused} | ${figures.map((figure) => figure.toFixed(2)).join(' | ')} |\n`
+function refusedIn(rounds: readonly Round[]): number {
+  return rounds.reduce((sum, round) => sum + round.refused, 0)
 }
 
-async function measure(backend: string): Promise<string> {
+function printRow(label: string, rounds: readonly Round[]): void {
+  const figures = [
+    rounds.map(({ seconds }) => seconds),
+    rounds.map(({ before }) => p99(before)),
+    rounds.map(({ during }) => median(during)),
+    rounds.map(({ during }) => p99(during)),
+    rounds.map(({ during }) => Math.max(...during)),
+  ].map((column) => median(column).toFixed(2))
+  console.log(`| ${label} | ${refusedIn(rounds)} | ${figures.join(' | ')} |`)
+}
+
+async function measure(backend: string): Promise<void> {
   const count = Number(options.rounds)
   const other = options['against-build']
-  if (other === undefined) return rowOf(backend, await runStorms(backend, ownMain, count))
-  const [own, others]: [Round[], Round[]] = [[], []]
-  while (own.length < count) {
-    own.push(...(await runStorms(backend, ownMain, 1)))
+  const own = await runStorms(backend, ownMain, other === undefined ? count : 1)
+  const others: Round[] = []
+  while (other !== undefined && others.length < count) {
     others.push(...(await runStorms(backend, mainOfBuild(other), 1)))
+    if (own.length < count) own.push(...(await runStorms(backend, ownMain, 1)))
   }
-  const p99sOf = (rounds: readonly Round[]): number[] => rounds.map(({ during }) => p99(during))
-  const ratio = medianRatio(p99sOf(own), p99sOf(others)).toFixed(2)
-  return rowOf(`${backend}, ${ratio} x the p99 of`, own) + rowOf('the other build', others)
+  printRow(backend, own)
+  if (other !== undefined) printRow(`${backend}, the other build`, others)
+  const holds = refusedIn(own) === 0 && median(own.map(({ during }) => p99(during))) < p99MsMax
+  if (holds || backend === 'rabbitmq') return
+  console.error(`${backend}: logins were refused, or the p99 is not under ${p99MsMax} ms`)
+  process.exitCode = 1
 }
 
 const unknown = positionals.find((name) => name !== 'rabbitmq' && !backends.includes(name))
 if (unknown !== undefined) throw new Error(`${unknown} is none of ${backends.join(', ')}`)
-process.stdout.write(
-  '| backend | refused | storm, s | p50 before, ms | p50 during | p99 before | p99 during | p99 of the control | to before | the control, to before |\n',
+console.log(
+  '| backend | refused | storm, s | p99 at rest, ms | p50 during | p99 during | longest |',
 )
-process.stdout.write(`${'|---'.repeat(10)}|\n`)
-for (const backend of positionals.length > 0 ? positionals : backends)
-  process.stdout.write(await measure(backend))
+console.log(`${'|---'.repeat(7)}|`)
+for (const backend of positionals.length > 0 ? positionals : backends) await measure(backend)

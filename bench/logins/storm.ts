@@ -3,13 +3,13 @@
  * In real life both are on other machines, so here they get only processor time that nobody else wants.
  */
 
+import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { setPriority } from 'node:os'
 import type { Target } from '../load/connection.ts'
 import { openConnection } from '../load/connection.ts'
 import { startDirectory } from './directory.ts'
 import { startIdentityProvider } from './identity-provider.ts'
-import { runOnlyWhenIdle } from './idle-class.ts'
 import { httpBackendSettings, startWebService } from './web-service.ts'
 
 interface Setup {
@@ -58,7 +58,9 @@ async function setUp(): Promise<Setup> {
 }
 
 const setup = await setUp()
-if (!runOnlyWhenIdle(process.pid)) setPriority(19)
+// Real clients have machines of their own, so these get only processor time that nobody else wants.
+const idle = spawnSync('chrt', ['--idle', '--all-tasks', '--pid', '0', String(process.pid)])
+if (idle.status !== 0) setPriority(19)
 process.once('disconnect', () => process.exit())
 process.send?.(setup.settings)
 for (;;) {

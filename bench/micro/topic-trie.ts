@@ -1,7 +1,7 @@
 /** Matching random routing keys of four words against few and many topic bindings. */
 
-import { TargetList } from '../../core/routing/target-list.ts'
-import { TopicTrie } from '../../core/routing/topic-trie.ts'
+import { TargetList } from '../../core/model/routing/target-list.ts'
+import { TopicTrie } from '../../core/model/routing/topic-trie.ts'
 import { ByteMap } from '../../shared/bytes/byte-map.ts'
 import { EMPTY_TABLE } from '../../shared/message/value.ts'
 import { queueSettings } from '../../shared/topology/effective-settings.ts'
@@ -67,6 +67,7 @@ function makeQueue(vhost: VhostRecord, id: number): QueueRecord {
     autoDelete: false,
     owner: undefined,
     declarer: undefined,
+    creator: undefined,
     arguments: EMPTY_TABLE,
     policy: undefined,
     operatorPolicy: undefined,

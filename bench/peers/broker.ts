@@ -7,6 +7,19 @@ import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Target } from '../load/connection.ts'
 import { openConnection } from '../load/connection.ts'
+import type { LoadOptions } from '../load/options.ts'
+
+export type Command = {
+  readonly command: string
+  readonly args: readonly string[]
+  readonly env: NodeJS.ProcessEnv
+}
+
+/** As Linux names them: all resident memory, and the part of it that no file backs. */
+export type MemoryKind = 'VmRSS' | 'RssAnon'
+
+/** Whether a load needs a protocol or a feature that the broker does not have. */
+export type Lacks = (load: Partial<LoadOptions>) => boolean
 
 /** What the runner needs to know of it. */
 export type Broker = {
@@ -14,12 +27,13 @@ export type Broker = {
   /** Product and version as the broker announces them. */
   readonly version: string
   readonly target: Target
+  readonly lacks?: Lacks | undefined
+  /** Its command line, to which a verb is added. */
+  readonly control?: Command | undefined
   /** From spawn to the first connection; undefined when it ran already. */
   readonly startMs: number | undefined
-  /** Resident memory before any load; undefined when its process is not ours. */
-  readonly idleMegabytes: number | undefined
   /** Resident memory now; undefined when its process is not ours. */
-  megabytes(): number | undefined
+  megabytes(kind?: MemoryKind): number | undefined
   /** Its process, if that is ours. */
   pid?(): number | undefined
   /** The end of what it printed, if it has ended by itself; '' while it runs. */
@@ -30,14 +44,13 @@ export type Broker = {
 }
 
 /** How to start one. */
-export type Launch = {
+export type Launch = Command & {
   readonly label: string
-  readonly command: string
-  readonly args: readonly string[]
-  readonly env: NodeJS.ProcessEnv
   readonly port: number
   /** Ports of further protocols. */
   readonly ports?: Partial<Target>
+  readonly lacks?: Lacks
+  readonly control?: Command | undefined
   readonly readyTimeoutMs: number
   /** Process whose memory counts, when it is not the spawned one. */
   readonly pid?: () => number | undefined
@@ -71,9 +84,10 @@ export async function launchBroker(launch: Launch): Promise<Broker> {
 class LaunchedBroker implements Broker {
   readonly label: string
   readonly target: Target
+  readonly lacks: Lacks | undefined
+  readonly control: Command | undefined
   version: string
   startMs: number | undefined
-  idleMegabytes: number | undefined
   readonly #launch: Launch
   #child: ChildProcess | undefined
   #output: string
@@ -82,13 +96,17 @@ class LaunchedBroker implements Broker {
   constructor(launch: Launch) {
     this.label = launch.label
     this.target = { ...guestOn('127.0.0.1', launch.port), ...launch.ports }
+    this.lacks = launch.lacks
+    this.control = launch.control
     this.version = ''
     this.startMs = undefined
-    this.idleMegabytes = undefined
     this.#launch = launch
     this.#child = undefined
     this.#output = ''
-    this.#kill = () => this.#child !== undefined && killGroup(this.#child)
+    this.#kill = () => {
+      if (this.#child !== undefined) killGroup(this.#child)
+      launch.cleanUp()
+    }
     process.once('exit', this.#kill)
   }
 
@@ -101,7 +119,6 @@ class LaunchedBroker implements Broker {
       if (version !== undefined) {
         this.version = version
         this.startMs = performance.now() - startedAt
-        this.idleMegabytes = this.megabytes()
         // Warren serves AMQP first: the listeners of other protocols may still be on their way.
         for (const port of Object.values(this.#launch.ports ?? {}))
           if (typeof port === 'number') await accepting(port, deadline)
@@ -115,8 +132,8 @@ class LaunchedBroker implements Broker {
     }
   }
 
-  megabytes(): number | undefined {
-    return residentMegabytes(this.pid())
+  megabytes(kind: MemoryKind = 'VmRSS'): number | undefined {
+    return residentMegabytes(this.pid(), kind)
   }
 
   pid(): number | undefined {
@@ -173,7 +190,7 @@ export async function attachBroker(label: string, target: Target): Promise<Broke
   const restart = (): never => {
     throw new Error(`${label} was found running: it is not ours to kill`)
   }
-  const facts = { label, version, target, startMs: undefined, idleMegabytes: undefined }
+  const facts = { label, version, target, startMs: undefined }
   return { ...facts, megabytes, lastWords, restart, stop }
 }
 
@@ -224,11 +241,12 @@ function killGroup(child: ChildProcess): void {
   process.kill(-child.pid, 'SIGKILL')
 }
 
-/** VmRSS on Linux. */
-function residentMegabytes(pid: number | undefined): number | undefined {
+function residentMegabytes(pid: number | undefined, kind: MemoryKind): number | undefined {
   if (pid === undefined) return undefined
   try {
-    const line = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))
+    const line = new RegExp(`${kind}:\\s+(\\d+) kB`).exec(
+      readFileSync(`/proc/${pid}/status`, 'utf8'),
+    )
     return line?.[1] === undefined ? undefined : Number(line[1]) / 1024
   } catch {
     return undefined

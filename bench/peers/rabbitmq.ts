@@ -25,15 +25,15 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { delimiter, join } from 'node:path'
+import { delimiter, dirname, join } from 'node:path'
+import { writeSelfSigned } from '../../core/cli/self-signed.ts'
 import { freePort } from '../../test/support/free-port.ts'
-import type { Broker } from './broker.ts'
+import type { Target } from '../load/connection.ts'
+import type { Broker, Command } from './broker.ts'
 import { launchBroker } from './broker.ts'
 
 /** Booting the Erlang machine and a fresh database takes 5 to 10 s on two cores. */
 const READY_TIMEOUT_MS = 90_000
-
-const linkPlugins = ['rabbitmq_shovel_management', 'rabbitmq_federation_management']
 
 /** Where RabbitMQ is, or undefined: `root` is '/' when it is installed on the machine itself. */
 export type RabbitmqInstallation = { readonly root: string; readonly server: string }
@@ -59,7 +59,7 @@ export type RabbitmqMember = {
   readonly epmdPort: number
 }
 
-/** Starts it on free ports with an empty data folder; with `http`, also its HTTP API, shovels and federation. */
+/** Starts it on free ports with an empty data folder; with `http`, also its HTTP API, TLS, shovels and federation. */
 export async function startRabbitmq(
   installation: RabbitmqInstallation,
   http = false,
@@ -75,45 +75,24 @@ export async function startRabbitmq(
   const folder = mkdtempSync(join(root, 'tmp', 'warren-bench-rabbitmq-'))
   const inside = root === '/' ? folder : folder.slice(root.replace(/\/$/, '').length)
   mkdirSync(join(folder, 'home'))
-  const [stompPort, webStompPort] = [await freePort(), await freePort()]
-  const streamPort = await freePort()
-  const httpPorts = http
-    ? { managementPort: await freePort(), prometheusPort: await freePort() }
-    : undefined
-  const plugins = ['rabbitmq_stomp', 'rabbitmq_web_stomp', 'rabbitmq_stream']
-  if (http) plugins.push('rabbitmq_management', 'rabbitmq_prometheus', ...linkPlugins)
-  writeFileSync(join(folder, 'enabled_plugins'), `[${plugins.join(',')}].\n`)
-  const settings = [
-    'log.console = true',
-    'log.console.level = error',
-    `stomp.listeners.tcp.1 = 127.0.0.1:${stompPort}`,
-    'web_stomp.tcp.ip = 127.0.0.1',
-    `web_stomp.tcp.port = ${webStompPort}`,
-    `stream.listeners.tcp.1 = 127.0.0.1:${streamPort}`,
-    ...(httpPorts === undefined
-      ? []
-      : [
-          'management.tcp.ip = 127.0.0.1',
-          `management.tcp.port = ${httpPorts.managementPort}`,
-          'prometheus.tcp.ip = 127.0.0.1',
-          `prometheus.tcp.port = ${httpPorts.prometheusPort}`,
-        ]),
-  ]
-  writeFileSync(join(folder, 'rabbitmq.conf'), `${settings.join('\n')}\n`)
+  const ports = await configure(folder, inside, http)
   const env = environment(inside, port, epmdPort, distPort)
   if (member !== undefined) joinCluster(member, folder, env)
   const names = startNames(root, epmdPort, env)
   const endNames = (): boolean => names.kill()
   process.once('exit', endNames)
-  const chroot = root === '/' ? [] : ['chroot', root]
-  const [command = server, ...args] = [...chroot, server]
+  const inRoot = (program: string): Command =>
+    root === '/'
+      ? { command: program, args: [], env }
+      : { command: 'chroot', args: [root, program], env }
   return launchBroker({
     label: 'RabbitMQ',
-    command,
-    args,
-    env,
+    ...inRoot(server),
     port,
-    ports: { stompPort, webStompPort, streamPort, ...httpPorts },
+    ports,
+    // Plugins of others have these.
+    lacks: ({ mode }) => mode === 'library-delay' || mode === 'library-deduplication',
+    control: inRoot(join(dirname(server), 'rabbitmqctl')),
     readyTimeoutMs: READY_TIMEOUT_MS,
     pid: () => erlangPid(join(folder, 'pid')),
     cleanUp: () => {
@@ -122,6 +101,51 @@ export async function startRabbitmq(
       rmSync(folder, { recursive: true, force: true })
     },
   })
+}
+
+/** Writes its files into `folder`, which it knows as `inside`, and returns the ports of its further protocols. */
+async function configure(folder: string, inside: string, http: boolean): Promise<Partial<Target>> {
+  const [stompPort, webStompPort] = [await freePort(), await freePort()]
+  const [streamPort, mqttPort, webMqttPort] = [await freePort(), await freePort(), await freePort()]
+  const more = http
+    ? {
+        managementPort: await freePort(),
+        prometheusPort: await freePort(),
+        tlsPort: await freePort(),
+      }
+    : undefined
+  const plugins = ['stomp', 'web_stomp', 'stream', 'mqtt', 'web_mqtt']
+  const settings = [
+    'log.console = true',
+    'log.console.level = error',
+    `stomp.listeners.tcp.1 = 127.0.0.1:${stompPort}`,
+    'web_stomp.tcp.ip = 127.0.0.1',
+    `web_stomp.tcp.port = ${webStompPort}`,
+    `stream.listeners.tcp.1 = 127.0.0.1:${streamPort}`,
+    `mqtt.listeners.tcp.1 = 127.0.0.1:${mqttPort}`,
+    'web_mqtt.tcp.ip = 127.0.0.1',
+    `web_mqtt.tcp.port = ${webMqttPort}`,
+  ]
+  if (more !== undefined) {
+    writeSelfSigned([], { dir: folder, days: '365' })
+    plugins.push('management', 'prometheus', 'shovel_management', 'federation_management')
+    settings.push(
+      'management.tcp.ip = 127.0.0.1',
+      `management.tcp.port = ${more.managementPort}`,
+      'prometheus.tcp.ip = 127.0.0.1',
+      `prometheus.tcp.port = ${more.prometheusPort}`,
+      `listeners.ssl.1 = 127.0.0.1:${more.tlsPort}`,
+      `ssl_options.certfile = ${inside}/server.pem`,
+      `ssl_options.keyfile = ${inside}/server.key`,
+      'ssl_options.verify = verify_none',
+    )
+  }
+  writeFileSync(
+    join(folder, 'enabled_plugins'),
+    `[${plugins.map((name) => `rabbitmq_${name}`)}].\n`,
+  )
+  writeFileSync(join(folder, 'rabbitmq.conf'), `${settings.join('\n')}\n`)
+  return { stompPort, webStompPort, streamPort, mqttPort, webMqttPort, ...more }
 }
 
 function joinCluster(

@@ -31,8 +31,8 @@ export function nodeFor(main: string): string {
 }
 
 /**
- * Starts Warren on free ports of the loopback with its defaults and `args`; with `http`, also its HTTP API.
- * With `tls`, loads reach it over TLS.
+ * Starts Warren on free ports of the loopback with its defaults and `args`; with `http`, also its HTTP API
+ * and TLS. With `tls`, loads reach it over TLS.
  */
 export async function startWarren(
   label: string,
@@ -45,18 +45,19 @@ export async function startWarren(
   const folder = mkdtempSync(join(tmpdir(), 'warren-bench-'))
   const [stompPort, webStompPort] = [await freePort(), await freePort()]
   const streamPort = await freePort()
-  const mqttPort = await freePort()
+  const [mqttPort, webMqttPort] = [await freePort(), await freePort()]
   const httpPorts = http
     ? { managementPort: await freePort(), prometheusPort: await freePort() }
     : undefined
-  const tlsPort = tls ? await freePort() : 0
+  const tlsPort = tls || http ? await freePort() : 0
   const listeners = [
-    ...(tls ? tlsSettings(tlsPort, folder) : []),
+    ...(tlsPort ? tlsSettings(tlsPort, folder) : []),
     `listeners.tcp.default=127.0.0.1:${port}`,
     `stomp.listeners.tcp.default=127.0.0.1:${stompPort}`,
     `web_stomp.tcp.default=127.0.0.1:${webStompPort}`,
     `stream.listeners.tcp.default=127.0.0.1:${streamPort}`,
     `mqtt.listeners.tcp.default=127.0.0.1:${mqttPort}`,
+    `web_mqtt.tcp.default=127.0.0.1:${webMqttPort}`,
     ...(httpPorts === undefined
       ? []
       : [
@@ -72,12 +73,24 @@ export async function startWarren(
     env: { ...amqpOnly(), ...process.env, SYS_PREFIX: folder },
     port,
     ports: {
-      ...(tls ? { tlsPort } : {}),
+      ...(tlsPort ? { tls, tlsPort } : {}),
       stompPort,
       webStompPort,
       streamPort,
       mqttPort,
+      webMqttPort,
       ...httpPorts,
+    },
+    control: httpPorts && {
+      command: nodeFor(main),
+      args: [
+        main,
+        '--host=127.0.0.1',
+        `--port=${httpPorts.managementPort}`,
+        '--user=guest',
+        '--password=guest',
+      ],
+      env: process.env,
     },
     readyTimeoutMs: READY_TIMEOUT_MS,
     cleanUp: () => rmSync(folder, { recursive: true, force: true }),

@@ -1,6 +1,6 @@
-/** A bar chart of the ratios as SVG: how many times better the first broker is, on a log scale. */
+/** A bar chart of the ratios as SVG: how many times better the first broker is than the best other one, on a log scale. */
 
-import { formatRatio, formatValue } from './format.ts'
+import { formatRatio } from './format.ts'
 import type { Row } from './measure.ts'
 import { escapeXml } from './xml.ts'
 
@@ -11,11 +11,20 @@ const ROW_HEIGHT = 24
 const TOP = 64
 const GRID = [0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1000]
 
+type Bar = { readonly row: Row; readonly label: string; readonly times: number }
+
 /** An SVG document; readable on light and dark pages. Rows without a ratio are left out. */
 export function renderChart(rows: readonly Row[], title: string): string {
   const bars = rows.flatMap((row) => {
-    if (row.ratio === undefined || !(row.ratio > 0)) return []
-    return [{ row, times: row.metric.better === 'more' ? row.ratio : 1 / row.ratio }]
+    const all = row.figures
+      .slice(1)
+      .filter(({ ratio }) => ratio > 0)
+      .map(({ label, ratio }) => ({
+        row,
+        label,
+        times: row.metric.better === 'more' ? ratio : 1 / ratio,
+      }))
+    return all.sort((one, other) => one.times - other.times).slice(0, 1)
   })
   const low = gridAround(Math.min(1, ...bars.map((bar) => bar.times)), 'below')
   const high = gridAround(Math.max(2, ...bars.map((bar) => bar.times)), 'above')
@@ -29,7 +38,7 @@ export function renderChart(rows: readonly Row[], title: string): string {
     const kind = value === 1 ? 'one' : 'grid'
     return `<line class="${kind}" x1="${at}" y1="${TOP - 8}" x2="${at}" y2="${bottom}"/><text class="axis" x="${at}" y="${TOP - 14}">${value}x</text>`
   })
-  const marks = bars.map(({ row, times }, i) => renderBar(row, times, x, TOP + i * ROW_HEIGHT))
+  const marks = bars.map((bar, i) => renderBar(bar, x, TOP + i * ROW_HEIGHT))
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}" role="img" aria-label="${escapeXml(title)}">
 <style>
   rect.page { fill: #ffffff; } text { font: 12px system-ui, sans-serif; fill: #1f2430; }
@@ -44,14 +53,14 @@ ${[...grid, ...marks].join('\n')}
 `
 }
 
-function renderBar(row: Row, times: number, x: (times: number) => number, y: number): string {
+function renderBar({ label, row, times }: Bar, x: (times: number) => number, y: number): string {
   const from = x(Math.min(1, times))
   const to = x(Math.max(1, times))
   const kind = times >= 1 ? 'better' : 'worse'
   const middle = y + ROW_HEIGHT / 2 + 4
-  const figure = `${formatRatio(times)}  (${formatValue(row.first, row.metric.unit)})`
+  const figure = `${formatRatio(times)} ${label}`
   return [
-    `<text class="label" x="${LABEL_WIDTH - 12}" y="${middle}">${escapeXml(row.metric.title)}</text>`,
+    `<text class="label" x="${LABEL_WIDTH - 12}" y="${middle}">${escapeXml(row.metric.title.replaceAll('`', ''))}</text>`,
     `<rect class="${kind}" x="${from.toFixed(1)}" y="${y + 4}" width="${Math.max(1, to - from).toFixed(1)}" height="${ROW_HEIGHT - 8}" rx="2"/>`,
     `<text class="figure" x="${(to + 6).toFixed(1)}" y="${middle}">${escapeXml(figure)}</text>`,
   ].join('')

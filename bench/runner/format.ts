@@ -1,11 +1,12 @@
 /** Figures for people: three significant digits and a unit. */
 
-import type { Target, Unit } from '../scenarios/scenario.ts'
+import type { Unit } from '../scenarios/scenario.ts'
 
 /** `1.92 M msg/s`, `45.1 k msg/s`, `310 us`, `2.40 ms`; a dash for what was not measured. */
 export function formatValue(value: number | undefined, unit: Unit): string {
   if (value === undefined || Number.isNaN(value)) return '-'
   if (unit === 'us') {
+    if (value >= 1e6) return formatValue(value / 1e6, 's')
     return value < 1000 ? `${Math.round(value)} us` : `${significant(value / 1000)} ms`
   }
   if (unit === 'MB') return `${Math.round(value)} MB`
@@ -22,20 +23,10 @@ export function formatRatio(ratio: number | undefined): string {
   return formatValue(ratio, 'x')
 }
 
-/** `ratio >= 25`, or in the unit of the value: `<= 1.50 x`. */
-export function formatTarget(target: Target | undefined, unit: Unit): string {
-  if (target === undefined) return ''
-  const sign = target.atLeast === undefined ? '<=' : '>='
-  const bound = target.atLeast ?? target.atMost
-  return target.of === 'ratio' ? `ratio ${sign} ${bound}` : `${sign} ${formatValue(bound, unit)}`
-}
-
-/** `0.52 / 21.3 us`: the CPU time of each broker. Nothing if that of the first is not known. */
+/** `0.52 / - / 21.3 us`: the CPU time of each broker. Nothing if that of the first is not known. */
 export function formatCpu(micros: readonly number[]): string {
-  const known = micros.filter((each) => !Number.isNaN(each))
-  return known.length > 0 && known[0] === micros[0]
-    ? `${known.map(significant).join(' / ')} us`
-    : ''
+  if (Number.isNaN(micros[0] ?? Number.NaN)) return ''
+  return `${micros.map((each) => (Number.isNaN(each) ? '-' : significant(each))).join(' / ')} us`
 }
 
 function significant(value: number): string {

@@ -3,7 +3,7 @@
 import { parseArgs } from 'node:util'
 
 export type RunnerOptions = {
-  /** Parts of scenario names; empty: all. */
+  /** Parts of scenario names; empty: those of the page. */
   readonly only: readonly string[]
   readonly quick: boolean
   readonly rounds: number
@@ -14,42 +14,42 @@ export type RunnerOptions = {
   readonly warrenArgs: readonly string[]
   /** A Warren that runs already (under a profiler, say), instead of starting one. */
   readonly attach: Address | undefined
-  /** Folder for RESULTS.md and chart.svg; undefined: print only. */
+  /** Folder for the page and its chart; undefined: print only. */
   readonly out: string | undefined
   readonly list: boolean
-  /** A missed target fails the run. */
-  readonly check: boolean
 }
 
 export type Address = { readonly host: string; readonly port: number }
 
-/** `auto` takes RabbitMQ where it is installed, and nothing otherwise. */
+/** `auto` takes those of LavinMQ and RabbitMQ that are installed. */
 export type PeerChoice =
-  | { readonly kind: 'auto' | 'none' | 'lavinmq' }
+  | { readonly kind: 'auto' | 'none' | 'lavinmq' | 'rabbitmq' }
   | ({ readonly kind: 'attach' } & Address)
   | { readonly kind: 'self'; readonly args: readonly string[] }
   | { readonly kind: 'build'; readonly folder: string }
 
 export const runnerHelp = `npm run bench -- [options]
 
+Without --only, it measures what docs/reference/benchmarks.md shows, and writes that page.
+
   --only PATTERN     scenarios whose name matches this regular expression; may be given many times
   --list             names and titles of all scenarios
-  --quick            a smoke run: every scenario for a moment, no peer unless one is named
+  --quick            a smoke run: each scenario for a moment, no peer unless one is named
   --rounds N         times each broker runs each scenario, in turns (3)
-  --seconds S        measured time of a run (4), after --warmup S (1)
+  --seconds S        measured time of a run (1.5), after --warmup S (1)
   --peer HOST:PORT   a running AMQP broker with guest/guest as the peer
-  --peer lavinmq     starts LavinMQ as the peer, from the PATH or WARREN_BENCH_LAVINMQ
+  --peer lavinmq     only LavinMQ, from the PATH or WARREN_BENCH_LAVINMQ
+  --peer rabbitmq    only RabbitMQ, from the PATH or WARREN_BENCH_RABBITMQ_ROOT (see bench/peers/rabbitmq.ts)
   --peer none        Warren alone
   --against-self=ARGS  a second Warren with these arguments as the peer, e.g. "--set shards=3"
   --against-build DIR  the Warren that was built in another checkout as the peer, in every protocol;
                      WARREN_BENCH_OTHER_NODE may name another program node for it
   --warren=ARGS      arguments for the Warren under test
   --attach HOST:PORT use a Warren that runs already (under a profiler, say)
-  --out DIR          where RESULTS.md and chart.svg go (bench/, after a full run)
+  --out DIR          where the page and its chart go (docs/reference/, after a full run)
   --no-out           write no files
-  --check            exit with 1 when a target is missed
 
-Without --peer the runner starts RabbitMQ if it finds one (bench/peers/rabbitmq.ts says how to get it).
+Without --peer the runner starts those of LavinMQ and RabbitMQ that it finds.
 `
 
 /** Reads the command line; throws with a readable message. `defaultOut` is used by full runs. */
@@ -59,7 +59,6 @@ export function parseRunnerOptions(args: readonly string[], defaultOut: string):
     options: {
       only: { type: 'string', multiple: true },
       list: { type: 'boolean' },
-      check: { type: 'boolean' },
       quick: { type: 'boolean' },
       rounds: { type: 'string' },
       seconds: { type: 'string' },
@@ -75,19 +74,19 @@ export function parseRunnerOptions(args: readonly string[], defaultOut: string):
   })
   const quick = values.quick === true
   const only = values.only ?? []
-  const complete = !quick && only.length === 0 && values['no-out'] !== true
+  const peer = peerOf(values, quick)
+  const complete = !quick && only.length === 0 && peer.kind === 'auto' && values['no-out'] !== true
   return {
     only,
     quick,
     rounds: positive('rounds', values.rounds, quick ? 1 : 3),
-    seconds: positive('seconds', values.seconds, quick ? 0.25 : 4),
+    seconds: positive('seconds', values.seconds, quick ? 0.25 : 1.5),
     warmup: positive('warmup', values.warmup, quick ? 0.1 : 1),
-    peer: peerOf(values, quick),
+    peer,
     warrenArgs: words(values.warren ?? ''),
     attach: values.attach === undefined ? undefined : addressOf('attach', values.attach),
     out: values.out ?? (complete ? defaultOut : undefined),
     list: values.list === true,
-    check: values.check === true,
   }
 }
 
@@ -105,7 +104,8 @@ function peerOf(
   if (build !== undefined) return { kind: 'build', folder: build }
   if (self !== undefined) return { kind: 'self', args: words(self) }
   if (peer === undefined) return { kind: quick ? 'none' : 'auto' }
-  if (peer === 'none' || peer === 'auto' || peer === 'lavinmq') return { kind: peer }
+  if (peer === 'none' || peer === 'auto' || peer === 'lavinmq' || peer === 'rabbitmq')
+    return { kind: peer }
   return { kind: 'attach', ...addressOf('peer', peer) }
 }
 

@@ -1,61 +1,54 @@
-/** The table that is printed, and RESULTS.md. */
+/** Tables of results, and the lines that say what was measured where. */
 
 import { cpus, release, totalmem, type } from 'node:os'
 import type { Broker } from '../peers/broker.ts'
-import { formatCpu, formatRatio, formatTarget, formatValue } from './format.ts'
-import type { Report, Row } from './measure.ts'
-import type { RunnerOptions } from './options.ts'
+import { formatCpu, formatRatio, formatValue } from './format.ts'
+import type { Row } from './measure.ts'
 
-/** A markdown table, padded so that it also reads well in a terminal. */
-export function renderTable(
-  rows: readonly Row[],
-  warren: Broker,
-  peer: Broker | undefined,
-): string {
-  const head = [
-    'scenario',
-    warren.label,
-    peer?.label ?? '-',
-    'ratio',
-    'target',
-    '',
-    'spread',
-    'CPU each',
-    'generator',
-  ]
-  const lines = rows.map((row) => {
-    const [first, second] = row.labels
-    const own = first === warren.label
-    const brokers = second === undefined ? first : `${first} / ${second}`
-    const title = own ? row.metric.title : `${row.metric.title} (${brokers})`
+/** The head and the cells of a table, without the columns that no row fills. `labels` begin with Warren's. */
+export function cellsOf(rows: readonly Row[], labels: readonly string[]): string[][] {
+  const [ours = '', ...theirs] = labels
+  // A scenario that compares two settings of Warren needs a second column even without peers.
+  const others = theirs.length === 0 ? [''] : theirs
+  const head = ['scenario', ours, ...others, 'spread', 'CPU each', 'client']
+  const lines = rows.map(({ figures, generatorCpuShare, metric: { title, unit }, spread }) => {
+    const [first, ...rest] = figures
+    const isOfVariants = first?.label !== ours
+    const columns = others.map((label, i) =>
+      isOfVariants ? rest[i] : rest.find((figure) => figure.label === label),
+    )
     return [
-      title,
-      formatValue(row.first, row.metric.unit),
-      formatValue(row.second, row.metric.unit),
-      formatRatio(row.ratio),
-      formatTarget(row.metric.target, row.metric.unit),
-      row.met === undefined ? '' : row.met ? 'met' : 'MISSED',
-      row.spread === undefined ? '' : `± ${Math.round(row.spread * 100)} %`,
-      formatCpu(row.brokerUs ?? []),
-      `${Math.round(row.generatorCpuShare * 100)} %`,
+      isOfVariants ? `${title} (${figures.map(({ label }) => label).join(' / ')})` : title,
+      formatValue(first?.value, unit),
+      ...columns.map((figure) =>
+        figure === undefined || Number.isNaN(figure.value)
+          ? '-'
+          : `${formatValue(figure.value, unit)} (${formatRatio(figure.ratio)})`,
+      ),
+      spread === undefined ? '' : `± ${Math.round(spread * 100)} %`,
+      formatCpu(figures.map(({ brokerUs }) => brokerUs ?? Number.NaN)),
+      generatorCpuShare ? `${Math.round(generatorCpuShare * 100)} %` : '',
     ]
   })
-  const widths = head.map((cell, i) =>
-    Math.max(...[head, ...lines].map((l) => l[i]?.length ?? 0), cell.length, 3),
-  )
+  const isFilled = (column: number): boolean => lines.some((line) => /\d/.test(line[column] ?? ''))
+  return [head, ...lines].map((line) => line.filter((_, column) => column < 2 || isFilled(column)))
+}
+
+/** A Markdown table, padded so that it also reads well in a terminal. */
+export function renderTable(rows: readonly Row[], labels: readonly string[]): string {
+  const [head = [], ...lines] = cellsOf(rows, labels)
+  const widths = head.map((_, i) => Math.max(3, ...[head, ...lines].map((l) => l[i]?.length ?? 0)))
   const render = (cells: readonly string[]): string =>
     `| ${cells.map((cell, i) => (i === 0 ? cell.padEnd(widths[i] ?? 0) : cell.padStart(widths[i] ?? 0))).join(' | ')} |`
   const rule = widths.map((width, i) => (i === 0 ? '-'.repeat(width) : `${'-'.repeat(width - 1)}:`))
-  return [render(head), `| ${rule.join(' | ')} |`, ...lines.map(render)].join('\n')
+  return [head, rule, ...lines].map(render).join('\n')
 }
 
-/** One line per broker: version, start-up time, memory before load. */
+/** One line per broker: version and start-up time. */
 export function renderBroker(broker: Broker): string {
   const start =
     broker.startMs === undefined ? '' : `, accepts after ${Math.round(broker.startMs)} ms`
-  const memory =
-    broker.idleMegabytes === undefined ? '' : `, ${Math.round(broker.idleMegabytes)} MB when idle`
-  return `${broker.label}: ${broker.version}${start}${memory}`
+  return `${broker.label}: ${broker.version}${start}`
 }
 
 /** Processor, memory, system, Node. */
@@ -63,40 +56,6 @@ export function describeMachine(): string {
   const processors = cpus()
   const model = processors[0]?.model.trim() ?? 'unknown processor'
   const memory = Math.round(totalmem() / 2 ** 30)
-  return `${processors.length} x ${model}, ${memory} GiB, ${type()} ${release()}, Node ${process.version}`
-}
-
-/** The page kept in the repository. */
-export function renderResults(
-  report: Report,
-  brokers: readonly Broker[],
-  options: RunnerOptions,
-  command: string,
-): string {
-  const [warren, peer] = brokers
-  if (warren === undefined) throw new Error('nothing was measured')
-  const failures = report.failures.map(
-    ({ scenario, label, text }) => `- ${scenario}, ${label}: ${text}`,
-  )
-  return [
-    '# Benchmark results',
-    '',
-    'GENERATED by `npm run bench`; a full run replaces the first table and `chart.svg`.',
-    '',
-    `- Date: ${new Date().toISOString().slice(0, 10)}`,
-    `- Machine: ${describeMachine()}`,
-    ...brokers.map((broker) => `- ${renderBroker(broker)}`),
-    `- Command: \`${command}\``,
-    `- Method: both brokers run with their defaults on the machine's loopback; they take turns, ${options.rounds} rounds,`,
-    `  ${options.seconds} s measured after ${options.warmup} s of warm-up. Values are medians over the rounds, the ratio is the`,
-    '  median of the ratios within a round. Durable classic queues, transient messages, one connection',
-    "  per producer and consumer. The load generator shares the machine's processors; the last column is its",
-    "  share of one core while it drove the first broker. Latency includes the generator's own reading and writing.",
-    '',
-    '![ratios](chart.svg)',
-    '',
-    renderTable(report.rows, warren, peer),
-    '',
-    ...(failures.length === 0 ? [] : ['Not measured:', '', ...failures, '']),
-  ].join('\n')
+  const kernel = release().split('-')[0]
+  return `${processors.length} x ${model}, ${memory} GiB, ${type()} ${kernel}, Node.js ${process.versions.node}`
 }

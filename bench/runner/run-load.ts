@@ -7,10 +7,12 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import type { DeepProgress } from '../load/deep-run.ts'
 import type { LoadOptions } from '../load/options.ts'
-import { toArgs } from '../load/options.ts'
+import { defaultLoadOptions, toArgs } from '../load/options.ts'
 import type { LoadResult } from '../load/result.ts'
 
-/** Beyond this a run hangs; setting up 100 k bindings or 1000 connections is the longest known. */
+/** Beyond this and its measured time, an ordinary run hangs. */
+const SHORT_TIMEOUT_MS = 40_000
+/** Beyond this any run hangs; setting up 100 k bindings or 1000 connections is the longest known. */
 const TIMEOUT_MS = 5 * 60_000
 /** Twenty million messages, one way and back, of a slow broker. */
 const DEEP_TIMEOUT_MS = 60 * 60_000
@@ -27,7 +29,7 @@ export async function runLoad(
   const main = fileURLToPath(new URL(`../load/main${suffix}`, import.meta.url))
   const child = spawn(process.execPath, [main, ...toArgs(options)], {
     stdio: ['ignore', 'pipe', 'pipe'],
-    timeout: options.mode === 'deep' ? DEEP_TIMEOUT_MS : TIMEOUT_MS,
+    timeout: timeoutOf(options),
   })
   let output = ''
   let errors = ''
@@ -45,4 +47,15 @@ export async function runLoad(
   const result = JSON.parse(line) as LoadResult
   if (result.error !== undefined) throw new Error(result.error)
   return result
+}
+
+function timeoutOf(options: Partial<LoadOptions>): number {
+  const { bindings, consumers, idle, mode, queues, seconds, warmup } = {
+    ...defaultLoadOptions,
+    ...options,
+  }
+  if (mode === 'deep') return DEEP_TIMEOUT_MS
+  const isLarge = Math.max(bindings, consumers, idle, queues) > 100
+  const isOrdinary = /^(stream|log|http|library-|link-)/.test(mode) && !isLarge
+  return (isOrdinary ? SHORT_TIMEOUT_MS : TIMEOUT_MS) + Math.ceil((warmup + seconds) * 1000)
 }

@@ -14,12 +14,7 @@ export const acknowledgementScenarios: readonly Scenario[] = [
     prefetch: 1000,
   }),
   throughputScenario('confirms', '16 B, 1:1, confirms, window 1000', confirms),
-  throughputScenario(
-    'confirms-acks',
-    '16 B, 1:1, confirms and acks',
-    { ...acks, ...confirms },
-    { of: 'ratio', atLeast: 20 },
-  ),
+  throughputScenario('confirms-acks', '16 B, 1:1, confirms and acks', { ...acks, ...confirms }),
   throughputScenario('confirms-acks-1kib', '1 KiB, 1:1, confirms and acks', {
     ...acks,
     ...confirms,

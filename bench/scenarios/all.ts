@@ -1,11 +1,14 @@
-/** Every scenario, in the order of the report. */
+/** Every scenario, in the order in which they are measured. */
 
 import { acknowledgementScenarios } from './acknowledgement.ts'
 import { amqp10Scenarios } from './amqp10.ts'
+import { applicationScenarios } from './applications.ts'
 import { churnScenarios } from './churn.ts'
 import { deepQueueScenarios } from './deep-queue.ts'
+import { embeddedScenario } from './embedded.ts'
 import { fairnessScenarios } from './fairness.ts'
 import { fanOutScenarios } from './fan-out.ts'
+import { afterApplications, afterLoads, beforeLoads } from './footprint.ts'
 import { housekeepingScenarios } from './housekeeping.ts'
 import { httpScenarios } from './http.ts'
 import { manyQueuesHttpScenarios } from './http-many-queues.ts'
@@ -16,6 +19,7 @@ import { linkScenarios } from './links.ts'
 import { manyBacklogsScenarios } from './many-backlogs.ts'
 import { manyQueuesScenarios } from './many-queues.ts'
 import { mqttScenarios } from './mqtt.ts'
+import { operatingScenario } from './operating.ts'
 import { persistentScenarios } from './persistent.ts'
 import { queueFeatureScenarios } from './queue-features.ts'
 import { recoveryScenarios } from './recovery.ts'
@@ -28,6 +32,10 @@ import { throughputScenarios } from './throughput.ts'
 import { topicBindingsScenarios } from './topic-bindings.ts'
 
 export const allScenarios: readonly Scenario[] = [
+  ...beforeLoads,
+  ...applicationScenarios,
+  ...libraryScenarios,
+  afterApplications,
   ...throughputScenarios,
   ...acknowledgementScenarios,
   ...fanOutScenarios,
@@ -35,15 +43,11 @@ export const allScenarios: readonly Scenario[] = [
   ...idleConnectionScenarios,
   ...latencyScenarios,
   ...churnScenarios,
-  ...libraryScenarios,
-  ...fairnessScenarios,
-  ...scaleScenarios,
   ...topicBindingsScenarios,
   ...shardScenarios,
   ...persistentScenarios,
   ...queueFeatureScenarios,
   ...deepQueueScenarios,
-  ...recoveryScenarios,
   ...manyBacklogsScenarios,
   ...housekeepingScenarios,
   ...stompScenarios,
@@ -52,5 +56,12 @@ export const allScenarios: readonly Scenario[] = [
   ...mqttScenarios,
   ...linkScenarios,
   ...httpScenarios,
+  operatingScenario,
+  // These have brokers of their own, so that the shared ones rest meanwhile.
   ...manyQueuesHttpScenarios,
+  ...fairnessScenarios,
+  ...scaleScenarios,
+  ...recoveryScenarios,
+  embeddedScenario,
+  afterLoads,
 ]

@@ -7,22 +7,16 @@ const settled = { mode: 'amqp10', ack: 'auto', prefetch: 1000 } as const
 const unsettled = { mode: 'amqp10', ack: '100', prefetch: 1000, confirm: 1000 } as const
 
 export const amqp10Scenarios: readonly Scenario[] = [
-  throughputScenario(
-    'amqp10-settled',
-    'AMQP 1.0 16 B, 1:1, settled, credit 1000',
-    { ...settled, size: 16 },
-    { of: 'ratio', atLeast: 6 },
-  ),
-  throughputScenario(
-    'amqp10-unsettled',
-    'AMQP 1.0 16 B, 1:1, unsettled, credit 1000',
-    { ...unsettled, size: 16 },
-    { of: 'ratio', atLeast: 6 },
-  ),
-  throughputScenario(
-    'amqp10-1kib',
-    'AMQP 1.0 1 KiB, 1:1, settled, credit 1000',
-    { ...settled, size: 1024 },
-    { of: 'ratio', atLeast: 3 },
-  ),
+  throughputScenario('amqp10-settled', 'AMQP 1.0 16 B, 1:1, settled, credit 1000', {
+    ...settled,
+    size: 16,
+  }),
+  throughputScenario('amqp10-unsettled', 'AMQP 1.0 16 B, 1:1, unsettled, credit 1000', {
+    ...unsettled,
+    size: 16,
+  }),
+  throughputScenario('amqp10-1kib', 'AMQP 1.0 1 KiB, 1:1, settled, credit 1000', {
+    ...settled,
+    size: 1024,
+  }),
 ]

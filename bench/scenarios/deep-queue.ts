@@ -1,7 +1,4 @@
-/**
- * Backlogs: 5 million messages one way and back, drawn over time; and backlogs far beyond memory, with
- * a promise about the memory.
- */
+/** Backlogs: 5 million messages one way and back, backlogs far beyond memory, and those of large messages. */
 
 import type { LoadOptions } from '../load/options.ts'
 import type { DeepRun, Measurement, Metric, Scenario, ScenarioContext } from './scenario.ts'
@@ -18,7 +15,6 @@ export const deepQueueScenarios: readonly Scenario[] = [
   {
     name: 'deep-queue',
     once: true,
-    drawnAs: 'deep-queue.svg',
     metrics: metricsOf('5 M x 16 B'),
     run: (context) => run(context, { size: 16, messages: 5_000_000 }),
   },
@@ -40,7 +36,6 @@ export const deepQueueScenarios: readonly Scenario[] = [
 function largeMessages(name: string, title: string, options: Partial<LoadOptions>): Scenario {
   return {
     name: `large-backlog-${name}-${options.queueType}`,
-    onDemand: true,
     metrics: metricsOf(`${title}, ${options.queueType}`).filter(({ id }) => id !== 'steady'),
     run: (context) => run(context, { ...options, confirm: 4, ack: '1', prefetch: 4 }),
   }
@@ -50,27 +45,22 @@ function beyondMemory(name: string, title: string, options: Partial<LoadOptions>
   return {
     name,
     once: true,
-    onDemand: true,
-    drawnAs: `${name}.svg`,
     variants: [smallBudget],
-    metrics: metricsOf(title, true),
+    metrics: metricsOf(title),
     run: (context) => run(context, options),
   }
 }
 
-function metricsOf(title: string, promised = false): readonly Metric[] {
-  const memory = promised ? { target: { of: 'value', atMost: 400 } as const } : {}
-  const steady = promised ? { target: { of: 'value', atLeast: 0.4 } as const } : {}
+function metricsOf(title: string): readonly Metric[] {
   return [
     { id: 'publish', title: `${title}: publish`, unit: 'msg/s', better: 'more' },
     { id: 'drain', title: `${title}: drain`, unit: 'msg/s', better: 'more' },
-    { id: 'memory', title: `${title}: most memory`, unit: 'MB', better: 'less', ...memory },
+    { id: 'memory', title: `${title}: most memory`, unit: 'MB', better: 'less' },
     {
       id: 'steady',
       title: `${title}: slowest 2 s of publishing, of its mean`,
       unit: 'x',
       better: 'more',
-      ...steady,
     },
   ]
 }

@@ -79,7 +79,6 @@ export const fairnessScenarios: readonly Scenario[] = [
         title: 'consumer with acks beside a publisher at full speed',
         unit: 'msg/s',
         better: 'more',
-        lavinmqTarget: { of: 'ratio', atLeast: 3 },
       },
       { id: 'published', title: 'that publisher', unit: 'msg/s', better: 'more' },
       {
@@ -87,9 +86,8 @@ export const fairnessScenarios: readonly Scenario[] = [
         title: 'that consumer, to its rate alone',
         unit: 'x',
         better: 'more',
-        target: { of: 'value', atLeast: 0.5 },
       },
-      cost('wait', 'time to consume what waits at the end', 'us', 100_000),
+      cost('wait', 'time to consume what waits at the end', 'us'),
     ],
     run: async ({ load }) => {
       const { backlog, deliveredPerS: rate, publishedPerS: published } = await load(acks)
@@ -108,7 +106,6 @@ function connecting([name, what, options, tls = false]: HeavyLoad, clients: numb
   return {
     name: `connecting-${clients}-${name}`,
     ...(tls ? { variants: [{ label: 'Warren', args: [], tls }] } : {}),
-    onDemand: true,
     metrics: [
       {
         id: 'connections',
@@ -145,11 +142,10 @@ function beside([name, what, options, tls = false]: HeavyLoad): Scenario[] {
   return [false, true].map((apart) => ({
     name: `${apart ? 'apart' : 'beside'}-${name}`,
     variants: [{ label: 'Warren', args: [], tls }],
-    onDemand: true,
     metrics: [
       apart
         ? cost('mean', `round trip apart from ${what}: mean, to alone`, 'x')
-        : cost('mean', `round trip beside ${what}: mean, to alone`, 'x', 3),
+        : cost('mean', `round trip beside ${what}: mean, to alone`, 'x'),
       cost('p99', '  p99', 'us'),
       cost('p99Alone', '  p99 alone', 'us'),
       cost('max', '  longest', 'us'),

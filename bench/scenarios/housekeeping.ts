@@ -19,7 +19,6 @@ export const housekeepingScenarios: readonly Scenario[] = [
 function housekeeping(name: string, title: string, chore: Chore): Scenario {
   return {
     name,
-    onDemand: true,
     metrics: [cost('longest', `${title}: longest confirm of others`, 'us')],
     run: async ({ url }) => ({ longest: 1000 * (await longestConfirmBeside(chore, url(), name)) }),
   }

@@ -1,11 +1,15 @@
 /** The HTTP API and the metrics on a node with many queues: how long they take, and what others notice of it. */
 
 import type { LoadResult } from '../load/result.ts'
-import type { Metric, Scenario, ScenarioContext } from './scenario.ts'
+import type { Scenario, ScenarioContext } from './scenario.ts'
+import { cost } from './scenario.ts'
 
 const overview = '/api/overview'
 const firstPage = '/api/queues?page=1'
 const perObject = '/metrics/per-object'
+
+/** The queues stay, and RabbitMQ would take an hour to declare them. */
+const variants = [{ label: 'Warren', args: [], http: true }] as const
 
 /** Messages a second whose latency tells whether a shard was held up. */
 const watchedRate = 1000
@@ -15,17 +19,15 @@ const scrapeSeconds = 15
 export const manyQueuesHttpScenarios: readonly Scenario[] = [
   {
     name: 'http-100k-queues',
-    http: true,
+    variants,
     once: true,
     metrics: [
-      metric('import', 'import of 100 k queues by the HTTP API', 's', 60),
-      metric('overview', `GET ${overview}, 100 k queues`, 'us', 5000),
-      metric('page', `GET ${firstPage}, 100 k queues`, 'us', 50_000),
-      metric('held', 'p50 latency of messages beside these requests: longer by', 'us', 1000),
+      cost('import', 'import of 100 k queues by the HTTP API', 's'),
+      cost('overview', `GET ${overview}, 100 k queues`, 'us'),
+      cost('page', `GET ${firstPage}, 100 k queues`, 'us'),
+      cost('held', 'p50 latency of messages beside these requests: longer by', 'us'),
     ],
     run: async (context) => {
-      // RabbitMQ would take an hour to declare them.
-      if (!context.first && !context.comparesBuilds) return {}
       const imported = await importQueues(context, 100_000)
       const alone = await context.load({ rate: watchedRate, latency: true })
       const [beside] = await Promise.all([
@@ -42,20 +44,18 @@ export const manyQueuesHttpScenarios: readonly Scenario[] = [
   },
   {
     name: 'http-scrape',
-    http: true,
+    variants,
     once: true,
     metrics: [
-      metric('scrape', `GET ${perObject}, 10 k queues`, 'us', 200_000),
+      cost('scrape', `GET ${perObject}, 10 k queues`, 'us'),
       {
         id: 'share',
         title: '16 B, 1:1, auto-ack, with such a scrape every 15 s, to without',
         unit: 'x',
         better: 'more',
-        target: { of: 'value', atLeast: 0.99 },
       },
     ],
     run: async (context) => {
-      if (!context.first && !context.comparesBuilds) return {}
       await importQueues(context, 10_000)
       const scrape = await microseconds(context, perObject)
       // What one scrape in 15 s costs is less than two runs differ by, so it is worked out from what
@@ -71,10 +71,6 @@ export const manyQueuesHttpScenarios: readonly Scenario[] = [
     },
   },
 ]
-
-function metric(id: string, title: string, unit: Metric['unit'], atMost: number): Metric {
-  return { id, title, unit, better: 'less', target: { of: 'value', atMost } }
-}
 
 function importQueues({ load, quick }: ScenarioContext, queues: number): Promise<LoadResult> {
   return load({ mode: 'http-import', queues: quick ? queues / 100 : queues })

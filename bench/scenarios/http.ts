@@ -19,7 +19,6 @@ export const httpScenarios: readonly Scenario[] = [
   requests('http-metrics', `GET ${metrics}, 8 connections`, { path: metrics }),
   {
     name: 'http-beside-messages',
-    http: true,
     metrics: [
       {
         id: 'share',
@@ -55,7 +54,6 @@ export const httpScenarios: readonly Scenario[] = [
 function requests(name: string, title: string, options: Partial<LoadOptions>): Scenario {
   return {
     name,
-    http: true,
     metrics: [{ id: 'rate', title, unit: 'req/s', better: 'more' }],
     run: async ({ load }) => ({ rate: (await load({ mode: 'http', ...options })).roundsPerS }),
   }

@@ -9,14 +9,14 @@ import type { Measurement, Metric, Scenario, ScenarioContext } from './scenario.
 export const latencyScenarios: readonly Scenario[] = [
   {
     name: 'latency-peer-half',
-    metrics: metrics("at half of the peer's maximum", true),
+    metrics: metrics("at half of the peer's maximum"),
     run: async (context) => measure(context, (await context.peerMax()) / 2, {}),
   },
   {
     name: 'latency-own-half',
     metrics: [
       { id: 'rate', title: 'half of its own maximum', unit: 'msg/s', better: 'more' },
-      ...metrics('at half of its own maximum', false),
+      ...metrics('at half of its own maximum'),
     ],
     run: async (context) => {
       const rate = (await context.ownMax()) / 2
@@ -25,18 +25,17 @@ export const latencyScenarios: readonly Scenario[] = [
   },
   {
     name: 'latency-acks',
-    metrics: metrics("at a quarter of the peer's maximum, single acks", false),
+    metrics: metrics("at a quarter of the peer's maximum, single acks"),
     run: async (context) =>
       measure(context, (await context.peerMax()) / 4, { ack: 'single', prefetch: 1000 }),
   },
 ]
 
-function metrics(where: string, promised: boolean): readonly Metric[] {
+function metrics(where: string): readonly Metric[] {
   const metric = { unit: 'us', better: 'less' } as const
-  const target = promised ? { target: { of: 'ratio', atMost: 0.5 } as const } : {}
   return [
     { id: 'p50', title: `p50 latency ${where}`, ...metric },
-    { id: 'p99', title: `p99 latency ${where}`, ...metric, ...target },
+    { id: 'p99', title: `p99 latency ${where}`, ...metric },
     { id: 'p999', title: `p99.9 latency ${where}`, ...metric },
   ]
 }

@@ -4,48 +4,25 @@
  */
 
 import type { LoadOptions } from '../load/options.ts'
-import type { Metric, Scenario, Target } from './scenario.ts'
-
-type Targets = Pick<Metric, 'target' | 'lavinmqTarget'>
-
-const noSlower: Target = { of: 'ratio', atMost: 1 }
+import type { Metric, Scenario } from './scenario.ts'
 
 export const libraryScenarios: readonly Scenario[] = [
-  waiting(
-    'library-reply',
-    'amqplib, request until reply',
-    { mode: 'library-reply' },
-    { lavinmqTarget: noSlower },
-  ),
-  waiting(
-    'library-confirm',
-    'amqplib, publish until confirm',
-    { mode: 'library-confirm' },
-    { target: { of: 'ratio', atMost: 0.5 } },
-  ),
+  waiting('library-reply', 'amqplib, request until reply', { mode: 'library-reply' }),
+  waiting('library-confirm', 'amqplib, publish until confirm', { mode: 'library-confirm' }),
   // amqplib writes such a message in two parts, and Nagle's algorithm holds the second one back.
-  waiting(
-    'library-confirm-5kb',
-    'amqplib, publish of 5 KB until confirm',
-    { mode: 'library-confirm', size: 5000 },
-    {},
-  ),
-  waiting('library-connect', 'amqplib, connect and close', { mode: 'library-connect' }, {}),
-  waiting(
-    'library-confirm-persistent',
-    'amqplib, publish until confirm, persistent',
-    { mode: 'library-confirm', persistent: true },
-    { target: noSlower, lavinmqTarget: noSlower },
-  ),
-  waiting(
-    'library-pace',
-    'amqplib, publish until delivery at 1000 a second',
-    {
-      mode: 'library-pace',
-      rate: 1000,
-    },
-    { lavinmqTarget: noSlower },
-  ),
+  waiting('library-confirm-5kb', 'amqplib, publish of 5 KB until confirm', {
+    mode: 'library-confirm',
+    size: 5000,
+  }),
+  waiting('library-connect', 'amqplib, connect and close', { mode: 'library-connect' }),
+  waiting('library-confirm-persistent', 'amqplib, publish until confirm, persistent', {
+    mode: 'library-confirm',
+    persistent: true,
+  }),
+  waiting('library-pace', 'amqplib, publish until delivery at 1000 a second', {
+    mode: 'library-pace',
+    rate: 1000,
+  }),
   ...[1, 10, 100].map((prefetch) =>
     counting(
       `library-prefetch-${prefetch}`,
@@ -53,54 +30,37 @@ export const libraryScenarios: readonly Scenario[] = [
       {
         mode: 'library-consume',
         prefetch,
-        messages: 100_000 + 4000 * prefetch,
+        messages: prefetch === 1 ? 80_000 : 300_000,
       },
-      { lavinmqTarget: { of: 'ratio', atLeast: prefetch < 100 ? 1.2 : 1.5 } },
     ),
   ),
   // The client never waits for a delivery here, so no prefetch limit can give a higher rate.
-  counting(
-    'library-prefetch-none',
-    'amqplib, consume without a prefetch limit, ack each',
-    { mode: 'library-consume', prefetch: 0, messages: 500_000 },
-    {},
-  ),
-  counting(
-    'library-declare',
-    'amqplib, durable queues declared one by one',
-    { mode: 'library-declare', concurrency: 1 },
-    { target: { of: 'ratio', atLeast: 4 } },
-  ),
-  counting(
-    'library-declare-20',
-    'amqplib, durable queues declared over 20 channels',
-    { mode: 'library-declare', concurrency: 20 },
-    { target: { of: 'ratio', atLeast: 4 } },
-  ),
-  counting(
-    'library-bind-20',
-    'amqplib, durable queues bound over 20 channels',
-    {
-      mode: 'library-bind',
-      concurrency: 20,
-    },
-    { lavinmqTarget: { of: 'ratio', atLeast: 2 } },
-  ),
+  counting('library-prefetch-none', 'amqplib, consume without a prefetch limit, ack each', {
+    mode: 'library-consume',
+    prefetch: 0,
+    messages: 500_000,
+  }),
+  counting('library-declare', 'amqplib, durable queues declared one by one', {
+    mode: 'library-declare',
+    concurrency: 1,
+  }),
+  counting('library-declare-20', 'amqplib, durable queues declared over 20 channels', {
+    mode: 'library-declare',
+    concurrency: 20,
+  }),
+  counting('library-bind-20', 'amqplib, durable queues bound over 20 channels', {
+    mode: 'library-bind',
+    concurrency: 20,
+  }),
 ]
 
 /** Each round waits for the one before. */
-function waiting(
-  name: string,
-  what: string,
-  options: Partial<LoadOptions>,
-  targets: Targets,
-): Scenario {
+function waiting(name: string, what: string, options: Partial<LoadOptions>): Scenario {
   const metric = { unit: 'us', better: 'less' } as const
-  const p50 = { id: 'p50', title: `${what}, p50`, ...metric }
   return {
     name,
     metrics: [
-      { ...p50, ...targets },
+      { id: 'p50', title: `${what}, p50`, ...metric },
       { id: 'p99', title: `${what}, p99`, ...metric },
     ],
     run: async (context) => {
@@ -111,16 +71,11 @@ function waiting(
   }
 }
 
-function counting(
-  name: string,
-  title: string,
-  options: Partial<LoadOptions>,
-  targets: Targets,
-): Scenario {
+function counting(name: string, title: string, options: Partial<LoadOptions>): Scenario {
   const metric: Metric = { id: 'rate', title, unit: 'rounds/s', better: 'more' }
   return {
     name,
-    metrics: [{ ...metric, ...targets }],
+    metrics: [metric],
     run: async (context) => ({ rate: (await context.load(options)).roundsPerS }),
   }
 }

@@ -16,7 +16,6 @@ export const manyBacklogsScenarios: readonly Scenario[] = [
 function manyBacklogs(name: string, title: string, queuesEach: 1 | 2): Scenario {
   return {
     name,
-    onDemand: true,
     metrics: [
       cost('fill', `${title}: publish`, 's'),
       cost('drain', `${title}: drain after a kill`, 's'),

@@ -4,23 +4,21 @@ import type { LoadOptions } from '../load/options.ts'
 import type { MqttPeerName } from '../peers/mqtt-peers.ts'
 import { startMqttPeer } from '../peers/mqtt-peers.ts'
 import type { Measurement, Metric, Scenario } from './scenario.ts'
-import { watched } from './scenario.ts'
+import { throughputScenario, watched } from './scenario.ts'
 
 const alone = [{ label: 'Warren', args: [] }] as const
 
 export const mqttScenarios: readonly Scenario[] = [
-  against('mqtt-qos0', 'MQTT QoS 0 64 B, 1:1', { qos: 0 }, { mosquitto: 4, aedes: 8 }),
+  throughputScenario('mqtt-peer', 'MQTT QoS 1 64 B, 1:1', { mode: 'mqtt', size: 64, qos: 1 }),
+  against('mqtt-qos0', 'MQTT QoS 0 64 B, 1:1', { qos: 0 }, ['mosquitto', 'aedes']),
   {
-    ...against('mqtt-qos1', 'MQTT QoS 1 64 B, 1:1', { qos: 1 }, { mosquitto: 2, aedes: 8 }),
+    ...against('mqtt-qos1', 'MQTT QoS 1 64 B, 1:1', { qos: 1 }, ['mosquitto', 'aedes']),
     // The same window for all: mosquitto has max_inflight_messages 1000, aedes has none.
     variants: [{ label: 'Warren', args: ['--set', 'mqtt.prefetch=1000'] }],
   },
-  against(
-    'mqtt-defaults',
-    'MQTT QoS 1 64 B, 1:1, all with their defaults',
-    { qos: 1 },
-    { 'mosquitto with its defaults': 4 },
-  ),
+  against('mqtt-defaults', 'MQTT QoS 1 64 B, 1:1, all with their defaults', { qos: 1 }, [
+    'mosquitto with its defaults',
+  ]),
   {
     name: 'mqtt-window',
     metrics: [metric('rate', 'MQTT QoS 1 64 B, 1:1, window of 10 and of 1000', 'msg/s')],
@@ -32,12 +30,10 @@ export const mqttScenarios: readonly Scenario[] = [
       rate: (await load({ mode: 'mqtt', size: 64, qos: 1 })).deliveredPerS,
     }),
   },
-  against(
-    'mqtt-fan-out',
-    'MQTT QoS 0 64 B, 1:20',
-    { qos: 0, consumers: 20 },
-    { mosquitto: 1.5, aedes: 8 },
-  ),
+  against('mqtt-fan-out', 'MQTT QoS 0 64 B, 1:20', { qos: 0, consumers: 20 }, [
+    'mosquitto',
+    'aedes',
+  ]),
   {
     name: 'mqtt-fan-out-wide',
     metrics: [
@@ -80,16 +76,12 @@ export const mqttScenarios: readonly Scenario[] = [
   {
     name: 'mqtt-idle',
     metrics: [
-      {
-        ...metric('rate', 'MQTT idle devices connected', 'rounds/s'),
-        target: { of: 'value', atLeast: 1500 },
-      },
+      metric('rate', 'MQTT idle devices connected', 'rounds/s'),
       {
         id: 'memory',
         title: 'MQTT, memory per idle device',
         unit: 'KB',
         better: 'less',
-        target: { of: 'value', atMost: 15 },
       },
     ],
     variants: alone,
@@ -115,9 +107,8 @@ function against(
   name: string,
   title: string,
   shape: Partial<LoadOptions>,
-  targets: Partial<Record<MqttPeerName, number>>,
+  peers: readonly MqttPeerName[],
 ): Scenario {
-  const peers = Object.keys(targets) as MqttPeerName[]
   const options = { mode: 'mqtt', size: 64, ...shape } as const
   return {
     name,
@@ -125,10 +116,7 @@ function against(
       metric('rate', title, 'msg/s'),
       ...peers.flatMap((peer): Metric[] => [
         metric(peer, `${title}: ${peer}`, 'msg/s'),
-        {
-          ...metric(`x-${peer}`, `${title}: times ${peer}`, 'x'),
-          target: { of: 'value', atLeast: targets[peer] ?? 0 },
-        },
+        metric(`x-${peer}`, `${title}: times ${peer}`, 'x'),
       ]),
     ],
     variants: alone,

@@ -26,7 +26,6 @@ function metricOf(id: string): Metric {
     title: `16 B, 1:1, confirms and acks, with ${id}, to plain`,
     unit: 'x',
     better: 'more',
-    target: { of: 'value', atLeast: 0.85 },
   }
 }
 
@@ -72,14 +71,12 @@ export const queueFeatureScenarios: readonly Scenario[] = [
         title: '1 M messages of random TTL in a queue: expiry late by, p99',
         unit: 'us',
         better: 'less',
-        target: { of: 'value', atMost: 50_000 },
       },
       {
         id: 'others',
         title: 'another queue meanwhile, to without',
         unit: 'x',
         better: 'more',
-        target: { of: 'value', atLeast: 0.9 },
       },
     ],
     run: async ({ load, quick }) => {

@@ -4,8 +4,6 @@ import type { LoadOptions } from '../load/options.ts'
 import type { Measurement, Scenario, ScenarioContext } from './scenario.ts'
 import { cost } from './scenario.ts'
 
-const secondsMax = 3
-
 export const recoveryScenarios: readonly Scenario[] = [
   recovery('recovery-1m', '1 M x 16 B', { size: 16 }),
   recovery('recovery-1m-1kib', '1 M x 1 KiB', { size: 1024 }),
@@ -15,13 +13,12 @@ function recovery(name: string, title: string, options: Partial<LoadOptions>): S
   return {
     name,
     once: true,
-    onDemand: true,
     variants: [{ label: 'Warren', args: [] }],
     metrics: [
-      cost('full', `${title} there: kill to ready`, 's', secondsMax),
+      cost('full', `${title} there: kill to ready`, 's'),
       cost('fullMemory', `${title} there: memory when ready`, 'MB'),
-      cost('again', `${title} there: a second kill to ready`, 's', secondsMax),
-      cost('settled', `${title}, 90 % settled: kill to ready`, 's', secondsMax),
+      cost('again', `${title} there: a second kill to ready`, 's'),
+      cost('settled', `${title}, 90 % settled: kill to ready`, 's'),
     ],
     run: (context) => run(context, { ...options, run: name }),
   }

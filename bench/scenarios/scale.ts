@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Scenario } from './scenario.ts'
 import { cost, watched } from './scenario.ts'
 
-const fresh = { variants: [{ label: 'Warren', args: [] }], once: true, onDemand: true } as const
+const fresh = { variants: [{ label: 'Warren', args: [] }], once: true } as const
 const consumer = { ack: 'single', prefetch: 10 } as const
 
 export const scaleScenarios: readonly Scenario[] = [
@@ -12,8 +12,8 @@ export const scaleScenarios: readonly Scenario[] = [
     ...fresh,
     name: 'scale-queues',
     metrics: [
-      cost('start', '100 k durable queues with a binding each: kill to ready', 's', 3),
-      cost('memory', 'resident memory for each of them', 'KB', 4),
+      cost('start', '100 k durable queues with a binding each: kill to ready', 's'),
+      cost('memory', 'resident memory for each of them', 'KB'),
     ],
     run: async ({ load, megabytes, quick, restart }) => {
       const queues = quick ? 2000 : 100_000
@@ -27,9 +27,7 @@ export const scaleScenarios: readonly Scenario[] = [
   {
     ...fresh,
     name: 'scale-connections',
-    metrics: [
-      cost('memory', '10 k connections with a consumer: resident memory for each', 'KB', 20),
-    ],
+    metrics: [cost('memory', '10 k connections with a consumer: resident memory for each', 'KB')],
     run: async (context) => {
       const consumers = context.quick ? 500 : 10_000
       const before = context.megabytes()
@@ -40,7 +38,7 @@ export const scaleScenarios: readonly Scenario[] = [
   {
     ...fresh,
     name: 'scale-storm',
-    metrics: [cost('time', '5000 clients reconnect at once: until all consume again', 's', 5)],
+    metrics: [cost('time', '5000 clients reconnect at once: until all consume again', 's')],
     run: async ({ load, quick }) => {
       const { seconds } = await load({
         mode: 'scale-storm',

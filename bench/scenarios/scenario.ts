@@ -1,8 +1,10 @@
 /** What a benchmark scenario is: a load shape and the figures read from it. */
 
+import type { Target } from '../load/connection.ts'
 import type { DeepProgress } from '../load/deep-run.ts'
 import type { LoadOptions } from '../load/options.ts'
 import type { LoadResult } from '../load/result.ts'
+import type { Command, MemoryKind } from '../peers/broker.ts'
 import type { BystanderRun } from '../runner/bystander.ts'
 
 /** One row of the report. */
@@ -12,19 +14,11 @@ export type Metric = {
   readonly unit: Unit
   /** Which way is good, so that a reader (and the chart) need not guess. */
   readonly better: 'more' | 'less'
-  readonly target?: Target
-  /** A ratio in `target` is that to RabbitMQ. This one takes its place when LavinMQ is the peer. */
-  readonly lavinmqTarget?: Target
+  /** The load of a round, counted from 0, whose CPU time it shows. Without any, the first metric has the first. */
+  readonly load?: number
 }
 
 export type Unit = 'KB' | 'MB' | 'msg/s' | 'rounds/s' | 'req/s' | 'us' | 's' | 'x'
-
-/** A promise about the first broker's value, or about its ratio to the second one's. */
-export type Target = {
-  readonly of: 'ratio' | 'value'
-  readonly atLeast?: number
-  readonly atMost?: number
-}
 
 /** Values by metric id. */
 export type Measurement = Readonly<Record<string, number>>
@@ -36,6 +30,9 @@ export type ScenarioContext = {
   readonly first: boolean
   /** Two builds of Warren are compared: other products have no part in it. */
   readonly comparesBuilds: boolean
+  readonly target: Target
+  /** The broker's own command line, if it is found. */
+  readonly control: Command | undefined
   /** Runs the load generator; rejects if the run failed. Times default to the runner's. */
   load(options: Partial<LoadOptions>): Promise<LoadResult>
   /** Runs a load beside a client that waits for each of its own messages; `apart`: at another broker. */
@@ -46,8 +43,10 @@ export type ScenarioContext = {
   restart(): Promise<number>
   /** Where a client library reaches the broker by AMQP. */
   url(): string
-  /** Resident megabytes of the broker. */
-  megabytes(): number
+  /** Waits until the broker has had no load for so long. */
+  rest(seconds: number): Promise<void>
+  /** The memory of the broker; all that is resident unless `kind` is given. */
+  megabytes(kind?: MemoryKind): number
   /** Rate of 16 B auto-ack messages this broker reached (measured once). */
   ownMax(): Promise<number>
   /** The same of the second broker, or a fixed rate where there is none. */
@@ -65,20 +64,15 @@ export type Scenario = {
   readonly metrics: readonly Metric[]
   /** Measures Warren under one or two settings instead of Warren with a peer. */
   readonly variants?: readonly [Variant, Variant?]
-  /** It needs the HTTP API, which the other scenarios run without: brokers of its own are started. */
-  readonly http?: boolean
   /** Measured once, however many rounds are asked for: it is long, and says little of speed. */
   readonly once?: boolean
-  /** Only measured when it is named: it takes minutes and gigabytes of disk. */
-  readonly onDemand?: boolean
-  /** Its deep runs are drawn: the name of the file. */
-  readonly drawnAs?: string
   run(context: ScenarioContext): Promise<Measurement>
 }
 
 export type Variant = {
   readonly label: string
   readonly args: readonly string[]
+  readonly http?: boolean
   readonly tls?: boolean
 }
 
@@ -87,12 +81,10 @@ export function throughputScenario(
   name: string,
   title: string,
   options: Partial<LoadOptions>,
-  target?: Target,
 ): Scenario {
-  const metric = { id: 'rate', title, unit: 'msg/s', better: 'more' } as const
   return {
     name,
-    metrics: [target === undefined ? metric : { ...metric, target }],
+    metrics: [{ id: 'rate', title, unit: 'msg/s', better: 'more' }],
     run: async (context) => ({ rate: (await context.load(options)).deliveredPerS }),
   }
 }
@@ -118,8 +110,7 @@ export async function watched(
 
 const LOOK_MS = 200
 
-/** A figure that should be small; with `atMost`, no larger than that. */
-export function cost(id: string, title: string, unit: Unit, atMost?: number): Metric {
-  const metric = { id, title, unit, better: 'less' } as const
-  return atMost === undefined ? metric : { ...metric, target: { of: 'value', atMost } }
+/** A figure that should be small. */
+export function cost(id: string, title: string, unit: Unit): Metric {
+  return { id, title, unit, better: 'less' }
 }

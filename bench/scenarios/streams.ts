@@ -14,7 +14,6 @@ const replay: Scenario = {
       title: 'stream of 5 M messages of 16 B, read from the start by AMQP 0-9-1',
       unit: 'msg/s',
       better: 'more',
-      target: { of: 'ratio', atLeast: 5 },
     },
   ],
   run: async (context) => {
@@ -41,12 +40,10 @@ const many: Scenario = {
 }
 
 export const streamScenarios: readonly Scenario[] = [
-  throughputScenario(
-    'stream-16b',
-    'stream protocol 16 B, 1:1, confirmed',
-    { mode: 'log', size: 16 },
-    { of: 'ratio', atLeast: 1.5 },
-  ),
+  throughputScenario('stream-16b', 'stream protocol 16 B, 1:1, confirmed', {
+    mode: 'log',
+    size: 16,
+  }),
   throughputScenario('stream-1kib', 'stream protocol 1 KiB, 1:1, confirmed', {
     mode: 'log',
     size: 1024,

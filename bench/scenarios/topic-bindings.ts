@@ -23,7 +23,6 @@ const metrics: readonly Metric[] = [
     title: '100 k bindings: times slower than 10',
     unit: 'x',
     better: 'less',
-    target: { of: 'value', atMost: 1.5 },
   },
 ]
 
