@@ -5,7 +5,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { insertVerbs } from '../core/cli/verb-table.ts'
-import { insertDocs } from '../core/config/render-docs.ts'
+import { insertDocs } from '../core/node/config/render-docs.ts'
 import { errorCodes } from '../shared/error-codes.ts'
 import { warrenVersion } from '../shared/version.ts'
 import type { Import, SourceFile } from './support/source-tree.ts'
@@ -19,17 +19,7 @@ const byPath = new Map(everything.map((file) => [file.path, file]))
 
 /** What every folder may use of Node; `host`, `shard` and the rest of core are not restricted. */
 const pureBuiltins = ['node:buffer', 'node:assert', 'node:crypto']
-const pureFolders = [
-  'routing',
-  'queue',
-  'stream',
-  'time',
-  'delay',
-  'dedup',
-  'confirm',
-  'topology',
-  'cluster',
-]
+const isPure = (path: string): boolean => /^core\/(model|cluster\/rules)\//.test(path)
 
 /** Entries of threads and processes: reached by URL or by name, not by import. */
 const entries = [
@@ -45,56 +35,33 @@ const entries = [
 ]
 
 /** What only the nodes of a cluster load, and the one file by which they do. */
-const clusterFolders = [
-  'core/cluster/',
-  'core/cluster-node/',
-  'core/failover/',
-  'core/feed/',
-  'core/replica/',
-]
-const clusterEntry = 'core/cluster-node/commands.ts'
+const clusterFolder = 'core/cluster/'
+const clusterEntry = 'core/cluster/node/commands.ts'
 
 /** What protocols may use of the host beside its types. */
 const hostForProtocols = [
   'gateways/host/protocol.ts',
   'gateways/host/heartbeat.ts',
-  'gateways/host/outgoing-tls.ts',
+  'gateways/host/tls/outgoing-tls.ts',
   'gateways/host/peer-address.ts',
-  'gateways/host/request-source.ts',
+  'gateways/host/http/request-source.ts',
   'gateways/host/setting-lookup.ts',
+  'gateways/host/thread-share.ts',
 ]
 
-/** The folders of core: each may import those below it, and none above. */
-const coreFolders = [
-  'cli',
-  'embedded',
-  'cluster-node',
-  'failover',
-  'supervisor',
-  'backup',
-  'doctor',
-  'config',
-  'shard',
-  'requests',
-  'operator',
-  'registry',
-  'dispatch',
-  'feed',
-  'replica',
-  'cluster',
-  'store',
-  'state',
-  'stream',
-  'delay',
-  'queue',
-  'dedup',
-  'routing',
-  'topology',
-  'confirm',
-  'log',
-  'message',
-  'time',
-]
+/** The layers of core and their folders: each may import those after it, and none before. */
+const coreFolders = Object.entries({
+  cli: [],
+  embedded: [],
+  cluster: ['node', 'failover', 'nats', 'replica', 'rules'],
+  node: ['supervisor', 'logging', 'backup', 'doctor', 'config'],
+  shard: ['requests', 'operator', 'registry', 'dispatch', 'state'],
+  store: [],
+  model: 'stream queue delay dedup routing topology confirm log message time'.split(' '),
+}).flatMap(([layer, folders]) => [`core/${layer}/`, ...folders.map((f) => `core/${layer}/${f}/`)])
+
+/** The one file that uses what Node.js does not document. */
+const nodeInternals = 'shared/system/node-internals.ts'
 
 const generated = /^\/\/ GENERATED/
 
@@ -102,7 +69,7 @@ function textOf(path: string): string {
   return readFileSync(`${root}${path}`, 'utf8')
 }
 
-/** `core/queue/x.ts` -> `['core', 'queue']`. */
+/** `core/model/queue/x.ts` -> `['core', 'model', 'queue']`. */
 function foldersOf(path: string): string[] {
   return posix.dirname(path).split('/')
 }
@@ -115,16 +82,18 @@ function fenceBroken(
   // The process is composed by URL, which is how core starts gateways without knowing them.
   if (byUrl) return undefined
   if (from.startsWith(pageFolder)) {
-    const isOwn = file === undefined || file.startsWith(pageFolder)
+    // That API has whole numbers of 64 bits, which both of its clients read in the same way.
+    const isOwn =
+      file === undefined || file.startsWith(pageFolder) || file === 'shared/exact-json.ts'
     return isOwn ? undefined : 'the page knows the broker by its HTTP API alone'
   }
   if (file?.startsWith(pageFolder)) return 'only browsers can run the page'
   const [side = '', folder = ''] = foldersOf(from)
-  if (file === undefined) return builtinBroken(side, folder, specifier)
+  if (file === undefined) return builtinBroken(from, specifier)
   const [otherSide = '', otherFolder = ''] = foldersOf(file)
   if (otherSide === 'shared') return undefined
   if (side !== otherSide) return `${side}/ may not import ${otherSide}/`
-  if (side === 'core') return coreBroken(folder, otherFolder)
+  if (side === 'core') return folder === '' ? undefined : coreBroken(from, file)
   if (side !== 'gateways' || folder === '' || folder === otherFolder) {
     return side === 'gateways' && folder !== '' ? layerBroken(from, file) : undefined
   }
@@ -135,6 +104,8 @@ function fenceBroken(
   // Links are clients of other brokers, and speak to them with the codecs of the protocols.
   if (folder === 'links' && ['codec', 'mapping'].includes(foldersOf(file)[2] ?? ''))
     return undefined
+  // The API plans a migration with what its links know of the old broker.
+  if (folder === 'http' && file.startsWith('gateways/links/migration/old/')) return undefined
   if (otherFolder === 'host')
     return typeOnly || hostForProtocols.includes(file)
       ? undefined
@@ -142,19 +113,22 @@ function fenceBroken(
   return `gateways/${folder}/ may not import gateways/${otherFolder}/`
 }
 
-function coreBroken(folder: string, other: string): string | undefined {
+function coreBroken(importer: string, imported: string): string | undefined {
+  const [from, to] = [importer, imported].map((path) =>
+    coreFolders.findLast((folder) => path.startsWith(folder)),
+  )
+  if (from === undefined || to === undefined) return 'every file of core belongs to a layer'
   // A record of an exchange holds its routing table, and both are needed to make one.
-  if (folder === '' || (folder === 'topology' && other === 'routing')) return undefined
-  const [from, to] = [coreFolders.indexOf(folder), coreFolders.indexOf(other)]
-  if (from < 0 || to < 0) return `core/${from < 0 ? folder : other}/ has no place in coreFolders`
-  return to < from ? `core/${folder}/ is below core/${other}/ and may not import it` : undefined
+  if (from === 'core/model/topology/' && to === 'core/model/routing/') return undefined
+  const isUpward = coreFolders.indexOf(to) < coreFolders.indexOf(from)
+  return isUpward ? `${from} is below ${to} and may not import it` : undefined
 }
 
-function builtinBroken(side: string, folder: string, specifier: string): string | undefined {
-  const pure = side === 'shared' || (side === 'core' && pureFolders.includes(folder))
+function builtinBroken(from: string, specifier: string): string | undefined {
+  const pure = from.startsWith('shared/') || isPure(from)
   if (!pure || !specifier.startsWith('node:') || pureBuiltins.includes(specifier)) return undefined
-  if (side === 'shared' && folder === 'bus' && specifier === 'node:worker_threads') return undefined
-  return `${side}/${folder} may not use ${specifier}`
+  if (from.startsWith('shared/bus/') && specifier === 'node:worker_threads') return undefined
+  return from === nodeInternals ? undefined : `${posix.dirname(from)} may not use ${specifier}`
 }
 
 /** Inside a gateway: codec <- mapping <- session <- index. */
@@ -183,13 +157,17 @@ describe('imports', () => {
         : undefined
       return fenceBroken(path, { specifier, file, typeOnly, byUrl: false })
     }
-    expect(fake('gateways/amqp091/session/x.ts', '../../../core/queue/y.ts', true)).toBeDefined()
+    expect(
+      fake('gateways/amqp091/session/x.ts', '../../../core/model/queue/y.ts', true),
+    ).toBeDefined()
     expect(fake('core/shard/x.ts', '../../gateways/host/y.ts', true)).toBeDefined()
-    expect(fake('shared/ids.ts', '../core/queue/y.ts', true)).toBeDefined()
+    expect(fake('shared/ids.ts', '../core/model/queue/y.ts', true)).toBeDefined()
     expect(fake('shared/ids.ts', 'node:fs')).toBeDefined()
     expect(fake('shared/bus/x.ts', 'node:worker_threads')).toBeUndefined()
-    expect(fake('core/queue/x.ts', '../shard/y.ts')).toBeDefined()
-    expect(fake('core/queue/x.ts', 'node:fs')).toBeDefined()
+    expect(fake('core/model/queue/x.ts', '../../shard/y.ts')).toBeDefined()
+    expect(fake('core/shard/state/x.ts', '../shard.ts')).toBeDefined()
+    expect(fake('core/shard/state/x.ts', '../../store/y.ts')).toBeUndefined()
+    expect(fake('core/model/queue/x.ts', 'node:fs')).toBeDefined()
     expect(fake('gateways/amqp091/codec/x.ts', '../session/y.ts')).toBeDefined()
     expect(fake('gateways/amqp091/session/x.ts', '../../mqtt/index.ts')).toBeDefined()
     expect(fake('gateways/amqp091/session/x.ts', '../codec/y.ts')).toBeUndefined()
@@ -198,8 +176,10 @@ describe('imports', () => {
     expect(fake('gateways/bus/x.ts', '../host/connection.ts')).toBeDefined()
     expect(fake('gateways/host/x.ts', '../bus/y.ts', true)).toBeDefined()
     const commands = byPath.get('core/cli/node-commands.ts')
-    expect(commands?.imports.map(({ specifier }) => specifier)).toContain('../supervisor/node.ts')
-    const node = byPath.get('core/supervisor/node.ts')
+    expect(commands?.imports.map(({ specifier }) => specifier)).toContain(
+      '../node/supervisor/node.ts',
+    )
+    const node = byPath.get('core/node/supervisor/node.ts')
     const byUrl = node?.imports.filter((each) => each.byUrl).map(({ file }) => file)
     expect(byUrl).toContain('core/shard/worker.ts')
     expect(byUrl).toContain('gateways/worker.ts')
@@ -220,7 +200,7 @@ describe('imports', () => {
     expect(cycles(everything).filter((circle) => !isOld(circle))).toEqual([])
   })
 
-  test('of packages each have their reason in .packaging/README.md', () => {
+  test('of packages are the dependencies, each with its reason in .packaging/README.md', () => {
     const explained = textOf('.packaging/README.md').match(/(?<=^\| `)[@\w][^` ]*(?=`)/gm)
     // Those of the page are in the files that are built of it.
     const onServer = product.filter(({ path }) => !path.startsWith(pageFolder))
@@ -229,7 +209,10 @@ describe('imports', () => {
         .filter(({ specifier, file }) => file === undefined && !specifier.startsWith('node:'))
         .map(({ specifier }) => /^(?:@[^/]+\/)?[^/]+/.exec(specifier)?.[0]),
     )
-    expect([...new Set(used)].sort()).toEqual(explained?.sort())
+    const names = [...new Set(used)].sort()
+    expect(names).toEqual(explained?.sort())
+    // The build would bundle any other package, and users' audits would not see it.
+    expect(names).toEqual(Object.keys(JSON.parse(textOf('package.json')).dependencies).sort())
   })
 })
 
@@ -268,6 +251,20 @@ function textDecisions(source: string): string[] {
   return source.split('\n').filter((line) => decides.test(line))
 }
 
+/** The lines that reach for a private member of somebody else's object. */
+function privateAccesses(lines: readonly string[]): string[] {
+  const ways = [
+    /(?<!\bthis|\.)\._[a-zA-Z]/,
+    /(?:\[|Reflect\.\w+\(\w+, )'_[a-zA-Z]\w*'/,
+    /\{ (?:readonly )?_[a-zA-Z]+(?:\??: [\w{]| \} =)/,
+    /\b(?:onconnection|onIncoming|readStop|useUserBuffer|writeQueueSize)\b/,
+    /process\.binding|internalBinding|getOwnPropertySymbols|['"](?:node:)?(?:internal\/|_(?:http|tls|stream)_)/,
+  ]
+  return lines.filter(
+    (line) => !/^\s*(\/\/|\/?\*)/.test(line) && ways.some((way) => way.test(line)),
+  )
+}
+
 /** All files that are loaded from these on, also by URL. */
 function reachedFrom(paths: readonly string[], except?: string): ReadonlySet<string> {
   const reached = new Set<string>()
@@ -281,16 +278,13 @@ function reachedFrom(paths: readonly string[], except?: string): ReadonlySet<str
 }
 
 describe('files', () => {
-  test('keep to their size: source 700 lines, test 900, README 120', () => {
+  test('keep to their size: source 700 lines, test 900', () => {
     const large = everything
       .filter(({ path, lines }) => {
         const limit = path.startsWith('test/') ? 900 : 700
         return lines.length > limit && !generated.test(lines[0] ?? '')
       })
       .map(({ path, lines }) => `${path}: ${lines.length}`)
-    for (const folder of ['core', 'gateways', 'shared', 'test'])
-      for (const path of filesBelow(folder, 'README.md'))
-        if (textOf(path).split('\n').length > 121) large.push(path)
     expect(large).toEqual([])
   })
 
@@ -301,10 +295,10 @@ describe('files', () => {
   })
 
   test('for clusters are not loaded by a node that is in none', () => {
-    const isForClusters = (path: string): boolean =>
-      clusterFolders.some((folder) => path.startsWith(folder))
+    const isForClusters = (path: string): boolean => path.startsWith(clusterFolder)
     expect([...reachedFrom([clusterEntry])].filter(isForClusters)).not.toEqual([])
-    expect([...reachedFrom(entries, clusterEntry)].filter(isForClusters)).toEqual([])
+    const ofNode = entries.filter((path) => !path.startsWith('bench/'))
+    expect([...reachedFrom(ofNode, clusterEntry)].filter(isForClusters)).toEqual([])
   })
 
   test('have names that say what they are', () => {
@@ -335,9 +329,7 @@ describe('files', () => {
 
   test('of the pure folders use no chance and no clock', () => {
     const impure = /\b(Math\.random|Date\.now|new Date|performance\.now|process\.hrtime)\b/
-    const found = product.filter(
-      ({ path, text }) => pureFolders.includes(foldersOf(path)[1] ?? '') && impure.test(text),
-    )
+    const found = product.filter(({ path, text }) => isPure(path) && impure.test(text))
     expect(found.map(({ path }) => path)).toEqual([])
   })
 
@@ -358,8 +350,35 @@ describe('files', () => {
     expect(good.flatMap(textDecisions)).toEqual([])
   })
 
+  test('use private APIs only where each has a test', () => {
+    const allowed = [nodeInternals, 'gateways/host/http/websocket-limits.ts']
+    const found = product.flatMap(({ path, lines }) =>
+      allowed.includes(path) ? [] : privateAccesses(lines).map((line) => `${path}: ${line}`),
+    )
+    expect(found).toEqual([])
+    const broken = [
+      'const fd = (socket as Inner)._handle?.fd',
+      "const below = socket['_parent']",
+      "const below = Reflect.get(socket, '_parent')",
+      'const { _parent: below } = socket as Inner',
+      'parser.onIncoming = skip',
+      "process.binding('tcp_wrap')",
+      'const key = Object.getOwnPropertySymbols(socket).find(isHandle)',
+    ]
+    expect(privateAccesses(broken)).toEqual(broken)
+  })
+
   test('at the top level are the ones agreed upon', () => {
-    const fixed = ['bench', 'core', 'gateways', 'shared', 'test', 'README.md', 'tsconfig.json']
+    const fixed = [
+      'bench',
+      'core',
+      'docs',
+      'gateways',
+      'shared',
+      'test',
+      'README.md',
+      'tsconfig.json',
+    ]
     const npm = ['package.json', 'package-lock.json', 'node_modules', 'dist']
     // What git ignores; a broker that was started here leaves its data.
     const ignored = /^warren-data$|\.(log|cpuprofile|tgz|deb)$/
@@ -375,18 +394,22 @@ describe('files', () => {
 })
 
 describe('documents', () => {
+  const pages = ['docs', 'core', 'gateways', 'shared', 'test', 'bench', '.packaging'].flatMap(
+    (folder) => filesBelow(folder, '.md'),
+  )
+
   test('SETTINGS.md has the current tables (`npm run docs` writes them)', () => {
-    const text = textOf('core/config/SETTINGS.md')
+    const text = textOf('docs/reference/settings.md')
     expect(text).toBe(insertDocs(text))
   })
 
-  test('core/cli/README.md names every verb (`npm run docs` writes them)', () => {
-    const text = textOf('core/cli/README.md')
+  test('docs/reference/command-line.md names every verb (`npm run docs` writes them)', () => {
+    const text = textOf('docs/reference/command-line.md')
     expect(text).toBe(insertVerbs(text))
   })
 
   test('ERRORS.md explains every error code, and the broker uses each of them', () => {
-    const explained = textOf('core/operations/ERRORS.md').match(/(?<=^### ).*/gm)
+    const explained = textOf('docs/reference/errors.md').match(/(?<=^### ).*/gm)
     expect(explained?.sort()).toEqual([...errorCodes].sort())
     const users = product.filter(({ path }) => path !== 'shared/error-codes.ts')
     const unused = errorCodes.filter(
@@ -399,10 +422,15 @@ describe('documents', () => {
     expect(Buffer.byteLength(textOf('README.md'))).toBeLessThanOrEqual(9000)
   })
 
+  test('that people write have at most 20 KB', () => {
+    const generatedPage = 'docs/reference/settings.md'
+    const large = pages
+      .filter((page) => page !== generatedPage)
+      .filter((page) => Buffer.byteLength(textOf(page)) > 20_000)
+    expect(large).toEqual([])
+  })
+
   test('link to files and headings that are there', () => {
-    const pages = ['core', 'gateways', 'shared', 'test', 'bench', '.packaging'].flatMap((folder) =>
-      filesBelow(folder, '.md'),
-    )
     const broken = ['README.md', ...pages].flatMap((page) =>
       linksOf(textOf(page))
         .filter((link) => !isThere(page, link))

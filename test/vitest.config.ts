@@ -1,7 +1,10 @@
 import { existsSync, statfsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { ViteUserConfig } from 'vitest/config'
+import type { Reporter } from 'vitest/node'
+import { isNightly } from './support/nightly.ts'
 import { BrokersFirst } from './support/sequencer.ts'
+import { missingTools } from './support/tools.ts'
 import { lessBackgroundWork } from './support/v8-flags.ts'
 import { PATIENCE_MS } from './support/wait.ts'
 
@@ -19,8 +22,8 @@ process.env['SYS_PREFIX'] = '/nonexistent'
 for (const name of Object.keys(process.env))
   if (name.startsWith('RABBITMQ_')) delete process.env[name]
 // Brokers warn of variables that are no settings, and some tests compare all that a broker prints.
-// The long tests of links find their RabbitMQ by one of these.
-if (process.env['npm_lifecycle_event'] !== 'test:links') {
+// The nightly tests of links find their RabbitMQ by one of these.
+if (!isNightly) {
   for (const name of Object.keys(process.env))
     if (name.startsWith('WARREN_BENCH_')) delete process.env[name]
 }
@@ -36,13 +39,11 @@ function temporaryFilesInMemory(): Record<string, string> {
 
 const measured = ['test/bench/micro/**/*.test.ts']
 const simulated = ['test/{core/store,shared,sim}/**/*.test.ts']
-/** These exhaust a broker's memory or descriptors, or need further clusters. `npm run test:heavy` and CI run them. */
-const heavy = [
-  'test/attack/*.test.ts',
-  'test/cluster/{hung-leader,large-messages,leaders,low-disks,missing-files,open-files,standby,transient}.test.ts',
-  'test/durability/{alarms,critical-memory,descriptor-budget,lasting-alarms,small-container}.test.ts',
-  'test/links/faults.test.ts',
-  'test/supervisor/stalled-consumers.test.ts',
+const longSimulated = ['test/{core/store,shared,sim}/**/*.long.test.ts']
+/** The folder says whether a file is long, unless its name ends in `.quick.test.ts` or `.long.test.ts`. */
+const long = [
+  'test/{attack,cluster,crash,durability,fuzz,links,page,soak,supervisor}/**/!(*.quick).test.ts',
+  'test/**/*.long.test.ts',
 ]
 
 const sharedProcesses = {
@@ -50,20 +51,33 @@ const sharedProcesses = {
   isolate: false,
   execArgv: [...v8Flags, '--expose-gc'],
   setupFiles: ['test/support/collect-arenas.js'],
+  globalSetup: ['test/support/broker-pool.ts', 'test/support/browser-pool.ts'],
+}
+
+// Simulations allocate large buffers, which causes many full garbage collections. In processes that have not
+// loaded any client library, each collection has a small heap to go through.
+const smallHeaps = { isolate: false, execArgv: v8Flags, env: temporaryFilesInMemory() }
+
+const reasonsForSkips: Reporter = {
+  onTestRunEnd(files) {
+    if (files.every(({ children }) => children.allTests('skipped').next().done)) return
+    for (const sentence of missingTools()) console.log(`Skipped: ${sentence}`)
+  },
 }
 
 // The top level of the repository is fixed, so the configuration lives beside the tests.
 const config: ViteUserConfig = {
   root: fileURLToPath(new URL('..', import.meta.url)),
   test: {
-    // These end what hangs: brokers and clients share the machine with other tests, and more.
-    testTimeout: 120_000,
-    hookTimeout: 60_000,
+    // These end what hangs, and no test has a limit of its own: one that fits a quiet machine fails on a busy one.
+    testTimeout: isNightly ? 7_200_000 : 600_000,
+    hookTimeout: 300_000,
     expect: { poll: { timeout: PATIENCE_MS } },
     // Many files wait for a broker's timers: five at a time even on two cores. A cluster is nine processes.
     maxWorkers: process.env['WARREN_TEST_CLUSTER'] === undefined ? 5 : 2,
     sequence: { sequencer: BrokersFirst },
-    reporters: ['default'],
+    setupFiles: ['test/support/seed-properties.ts'],
+    reporters: ['default', reasonsForSkips],
     // Node.js imports all but the test files itself: support/typescript-hooks.js says why.
     server: { deps: { external: [importedByNode] } },
     execArgv: ['--import', registerTypeScript],
@@ -76,24 +90,19 @@ const config: ViteUserConfig = {
         test: {
           name: 'tests',
           include: ['test/**/*.test.ts'],
-          exclude: [...heavy, ...measured, ...simulated],
-          globalSetup: ['test/support/broker-pool.ts', 'test/support/browser-pool.ts'],
+          exclude: [...long, ...measured, ...simulated],
           ...sharedProcesses,
         },
       },
-      { extends: true, test: { name: 'heavy', include: heavy, ...sharedProcesses } },
-      // These allocate large buffers, which causes many full garbage collections. In processes that have not
-      // loaded any client library, each collection has a small heap to go through.
       {
         extends: true,
-        test: {
-          name: 'simulated',
-          include: simulated,
-          isolate: false,
-          execArgv: v8Flags,
-          env: temporaryFilesInMemory(),
-        },
+        test: { name: 'long', include: long, exclude: simulated, ...sharedProcesses },
       },
+      {
+        extends: true,
+        test: { name: 'simulated', include: simulated, exclude: long, ...smallHeaps },
+      },
+      { extends: true, test: { name: 'long-simulated', include: longSimulated, ...smallHeaps } },
       // What code allocates depends on what the process has run before. It also depends on what V8 inlines,
       // which differs from run to run, so the tests measure the worst case: nothing is inlined.
       {

@@ -176,7 +176,7 @@ async function startReaders(broker: Broker): Promise<Record<string, number>> {
   return counts
 }
 
-test('extreme values hurt no queue, stream, link or consumer', { timeout: 120_000 }, async () => {
+test('extreme values hurt no queue, stream, link or consumer', async () => {
   const broker = await startWarren({ listen: ['http', 'mqtt', 'stomp', 'stream'] })
   onTestFinished(() => broker.stop())
   const api = new HttpApi(broker)
@@ -187,9 +187,7 @@ test('extreme values hurt no queue, stream, link or consumer', { timeout: 120_00
   await publishByAmqp091(broker)
   await Promise.all(cases.map((entries) => modify(broker, entries.slice(0, 5))))
   await publishByStream(broker, [...messages, Buffer.from(last)])
-  await expect
-    .poll(() => counts, { timeout: 30_000 })
-    .toEqual({ direct: 1, amqp10: 3, stream: 3, stomp: 3, mqtt: 3 })
+  await expect.poll(() => counts).toEqual({ direct: 1, amqp10: 3, stream: 3, stomp: 3, mqtt: 3 })
   for (let seen = 0; seen < 3;) {
     const { body } = await api.post('/queues/%2F/http/get', {
       count: 100,

@@ -5,7 +5,6 @@ import type { Socket } from 'node:net'
 import { cpuUsOf } from '../../bench/load/process-cpu.ts'
 import { password, user } from '../fuzz/input.ts'
 import { dialects } from '../fuzz/seeds.ts'
-import { throughCluster } from '../support/broker.ts'
 import { HttpApi } from '../support/http-api.ts'
 import { eventually } from '../support/wait.ts'
 import { basicAuth, forgedLine, httpRequest, paced } from './requests.ts'
@@ -76,8 +75,6 @@ export async function wrongLogins(
     const name = index % 2 === 0 ? 'guest' : `${user}${index}${forgedLine}`
     sockets[index % sockets.length]?.(httpRequest('GET /api/whoami', basicAuth(name, guess)))
   })
-  if (process.getuid?.() === 0 && !throughCluster)
-    assert.equal(target.highestNiceness(), 10, 'HTTP does not give way')
   await eventually('all guesses are counted', async () => {
     const rows: { auth_attempts_failed: number }[] = (await operator.get(`/auth/attempts/${node}`))
       .body

@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util'
 import { answerHelp } from '../../bench/runner/help.ts'
 import { password } from '../fuzz/input.ts'
 import type { Broker } from '../support/broker.ts'
-import { startNode, throughCluster } from '../support/broker.ts'
+import { throughCluster } from '../support/broker.ts'
 import { pause, within } from '../support/wait.ts'
 import { inspect } from './aftermath.ts'
 import {
@@ -166,7 +166,8 @@ const settingsFor: Readonly<Record<string, readonly string[]>> = {
 }
 
 const growthMegabytesMax = 300
-const slowdownMax = 2
+/** A longer p99 of the bystander is shown, but fails no run, since it depends on the machine. */
+const p99MsMax = 50
 const neverLogged = [password, guessPrefix, forgedLine, 'PRIVATE KEY', 'crashed', 'internal_error']
 
 answerHelp(`npm run attack -- [NAME ...] [--set key=value]
@@ -184,9 +185,9 @@ if (process.send !== undefined) {
   if (positionals.some((name) => !names.includes(name)))
     throw new Error(`the attacks are: ${names.join(', ')}`)
   console.log(
-    '| Attack | What was done | Memory | Log | p99 before | p99 during | Control | Longest | While listed | After kill -9 | Result |',
+    '| Attack | What was done | Memory | Log | p99 before | p99 during | Longest | While listed | After kill -9 | Result |',
   )
-  console.log('| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |')
+  console.log('| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |')
   // Each attack gets a process of its own, since a process cannot raise its priority again.
   for (const name of positionals.length > 0 ? positionals : names) {
     const settings = values.set.flatMap((setting) => ['--set', setting])
@@ -196,23 +197,21 @@ if (process.send !== undefined) {
 }
 
 async function runAttack(name: string): Promise<void> {
-  // A second bystander at a broker that nobody attacks shows what it costs to share only the machine.
-  const spared = await startNode({})
   const target = await Target.start([...(settingsFor[name] ?? []), ...values.set])
-  const [control, bystander] = [startBystander(spared), startBystander(target.broker)]
+  const bystander = startBystander(target.broker)
   // A real attacker has a machine of its own, so this one gets only processor time that nobody else wants.
   execFileSync('chrt', ['--idle', '--all-tasks', '--pid', '0', String(process.pid)])
   try {
-    const cells = await observe(attacks[name] as Attack, target, bystander, control)
+    const cells = await observe(attacks[name] as Attack, target, bystander)
     console.log(`| ${name} | ${cells.join(' | ')} |`)
   } catch (error) {
     console.log(`| ${name} | FAILED: ${error} |`)
     process.exitCode = 1
   } finally {
-    for (const each of [control, bystander]) each.kill()
+    bystander.kill()
     if (process.exitCode === 1)
       writeFileSync(new URL(`${name}.log`, import.meta.url), target.logs())
-    await Promise.all([target.stop(), spared.stop()])
+    await target.stop()
   }
 }
 
@@ -220,19 +219,13 @@ function startBystander({ port }: Broker): ChildProcess {
   return fork(new URL('bystander.js', import.meta.url), [String(port)]).on('error', () => {})
 }
 
-async function observe(
-  attack: Attack,
-  target: Target,
-  bystander: ChildProcess,
-  control: ChildProcess,
-): Promise<string[]> {
+async function observe(attack: Attack, target: Target, bystander: ChildProcess): Promise<string[]> {
   // The first second is for warming up.
   await roundTrips(bystander)
   await pause(1000)
   await roundTrips(bystander)
   await pause(2000)
   const before = await roundTrips(bystander)
-  await roundTrips(control)
   const megabytes = target.peakMegabytes()
   const takeovers = target.takeovers()
   const failures: string[] = []
@@ -242,25 +235,22 @@ async function observe(
   }
   const done = await within('the attack ends', attack(target), attackMs).catch(fail)
   const during = await roundTrips(bystander)
-  const apart = await roundTrips(control)
   const growth = target.peakMegabytes().map((peak, index) => peak - (megabytes[index] as number))
   await within('an operator has looked', inspect(target), attackMs).catch(fail)
   const inspected = await roundTrips(bystander)
   if (Math.max(...growth) > growthMegabytesMax) failures.push('memory')
   if (target.takeovers() > takeovers) failures.push('the cluster has changed its leader')
-  control.kill()
   const recoveryMs = await recovery(target, bystander).catch(fail)
   const logs = target.logs()
   for (const text of neverLogged)
     if (logs.includes(text)) failures.push(`the log has ${JSON.stringify(text)}`)
   if (failures.length > 0) process.exitCode = 1
-  const slowdown = during.p99 / before.p99
-  const held = slowdown > slowdownMax ? `held, but p99 is ${slowdown.toFixed(1)} x` : 'held'
+  const held = during.p99 < p99MsMax ? 'held' : `held, but p99 is not under ${p99MsMax} ms`
   return [
     done,
     `+${growth.join(', +')} MB`,
     `${Math.round(logs.length / 1000)} kB`,
-    ...[before.p99, during.p99, apart.p99, during.longest, inspected.longest].map(
+    ...[before.p99, during.p99, during.longest, inspected.longest].map(
       (ms) => `${ms.toFixed(1)} ms`,
     ),
     `${recoveryMs} ms`,

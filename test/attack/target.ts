@@ -3,7 +3,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { connect } from 'node:net'
-import { getPriority, tmpdir } from 'node:os'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { writeSelfSigned } from '../../core/cli/self-signed.ts'
 import { password, user } from '../fuzz/input.ts'
@@ -126,12 +126,6 @@ export class Target {
 
   openFiles(): number {
     return this.processes.flatMap((pid) => readdirSync(`/proc/${pid}/fd`)).length
-  }
-
-  /** The lowest priority of any thread of the broker, as a niceness. */
-  highestNiceness(): number {
-    const threads = readdirSync(`/proc/${this.broker.process?.pid}/task`)
-    return Math.max(...threads.map((id) => getPriority(Number(id))))
   }
 
   /** The most memory that each process has had so far. */

@@ -1,4 +1,4 @@
-// Follows core/guide/FIRST-MESSAGE.md: saves each program in an empty folder, and runs the command that the page
+// Follows docs/start/first-message.md: saves each program in an empty folder, and runs the command that the page
 // gives for it, against the broker at AMQP_URL.
 
 import assert from 'node:assert/strict'
@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 
 const { hostname, port } = new URL(process.env.AMQP_URL)
-const page = readFileSync(new URL('../../core/guide/FIRST-MESSAGE.md', import.meta.url), 'utf8')
+const page = readFileSync(new URL('../../docs/start/first-message.md', import.meta.url), 'utf8')
 const programs = [...page.matchAll(/Save this as `(.*?)`, then run `(.*?)`.*?```\w+\n(.*?)```/gs)]
 assert.equal(programs.length, 6)
 

@@ -2,42 +2,39 @@
 
 import { expect, onTestFinished, test } from 'vitest'
 import { changedBuild } from '../crash/broken-build.ts'
+import { isNightly } from '../support/nightly.ts'
 import { TestCluster } from './cluster.ts'
 import { Load } from './load.ts'
 
 /** A sync of the log returns while its writes are only in the memory of the leader. */
 const confirmingTooEarly = () =>
   changedBuild(
-    'core/replica/replicated-storage',
+    'core/cluster/replica/replicated-storage',
     /sync: \(handle\) => (?=pending\.commitFor\(fileOf\(handle\)\.name\))/,
     '$&fileOf(handle).name.endsWith(".wal") || ',
   )
 
-// The long form is run only by hand, so nobody else would notice that it no longer fits the code.
+// The next test runs only at night, and a change of the code should not wait that long to hear that it no longer fits.
 test('the mistake can be put into the build', () => {
   expect(() => confirmingTooEarly().remove()).not.toThrow()
 })
 
-test.skipIf(!process.env['CLUSTER_LONG'])(
-  'a build that confirms too early is caught',
-  { timeout: 0 },
-  async () => {
-    const broken = confirmingTooEarly()
-    const cluster = new TestCluster()
-    const load = new Load(cluster, 50)
-    onTestFinished(() =>
-      load
-        .stop()
-        .then(() => cluster.remove())
-        .then(broken.remove),
-    )
-    // With two shards, the stream's syncs do not commit the writes for all queues.
-    await cluster.plan({ main: broken.main, settings: ['shards=2'] })
-    await cluster.start()
-    const [leader, follower] = await cluster.healthy()
-    await load.start([follower])
-    await leader.end('SIGKILL')
-    leader.start()
-    expect(await load.check()).toContainEqual(expect.stringContaining('was confirmed and is lost'))
-  },
-)
+test.runIf(isNightly)('a build that confirms too early is caught', { timeout: 0 }, async () => {
+  const broken = confirmingTooEarly()
+  const cluster = new TestCluster()
+  const load = new Load(cluster, 50)
+  onTestFinished(() =>
+    load
+      .stop()
+      .then(() => cluster.remove())
+      .then(broken.remove),
+  )
+  // With two shards, the stream's syncs do not commit the writes for all queues.
+  await cluster.plan({ hasDefaultTimeouts: true, main: broken.main, settings: ['shards=2'] })
+  await cluster.start()
+  const [leader, follower] = await cluster.healthy()
+  await load.start([follower])
+  await leader.end('SIGKILL')
+  leader.start()
+  expect(await load.check()).toContainEqual(expect.stringContaining('was confirmed and is lost'))
+})

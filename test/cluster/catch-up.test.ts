@@ -3,8 +3,9 @@
 import { execFileSync } from 'node:child_process'
 import { rmSync, statfsSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
+import { hasMachines } from '../support/nightly.ts'
 import type { TestNode } from './cluster.ts'
-import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
+import { TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
 import { createMemoryDisk, unmountDisk } from './machines.ts'
@@ -12,18 +13,12 @@ import { connectAmqp } from './publishers.ts'
 
 const bodyOf = (number: number): Buffer => Buffer.alloc(500_000, `${number} `)
 
-test.runIf(process.env['CLUSTER_MACHINES'])(
+test.runIf(hasMachines)(
   'a node whose disk is more than half full catches up, and says so if it lacks room',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
   async () => {
     const cluster = new TestCluster()
     await cluster.plan({
-      settings: [
-        'cluster.feed_max=1MiB',
-        'cluster.failure_timeout=5s',
-        'shards=1',
-        'disk_free_limit.absolute=50MB',
-      ],
+      settings: ['cluster.feed_max=1MiB', 'shards=1', 'disk_free_limit.absolute=50MB'],
     })
     const [other, , away] = cluster.nodes as [TestNode, TestNode, TestNode]
     showLogsOnFailure(cluster)

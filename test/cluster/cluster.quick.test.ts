@@ -13,26 +13,22 @@ import rhea from 'rhea'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { natsLogin } from '../../bench/cluster/engine.ts'
 import { makeBody } from '../../bench/load/bodies.ts'
-import { deriveKey } from '../../core/cluster-node/cluster-plan.ts'
-import type { Issued } from '../../core/config/x509.ts'
-import { Authority } from '../../core/config/x509.ts'
-import { NatsConnection } from '../../core/feed/nats-connection.ts'
-import { streamFolder } from '../../core/feed/stream-file-sync.ts'
+import { NatsConnection } from '../../core/cluster/nats/nats-connection.ts'
+import { streamFolder } from '../../core/cluster/nats/stream-file-sync.ts'
+import { deriveKey } from '../../core/cluster/node/cluster-plan.ts'
+import type { Issued } from '../../core/node/config/x509.ts'
+import { Authority } from '../../core/node/config/x509.ts'
 import { replicaFiles, replicaFolder } from '../../core/store/files/layout.ts'
 import { hasCleanStop } from '../../core/store/files/node-directory.ts'
+import { Amqp10Peer, soleOpen } from '../support/amqp10-peer.ts'
 import { accepts, startWarren } from '../support/broker.ts'
 import { makeCertificates } from '../support/certificates.ts'
 import { freePort } from '../support/free-port.ts'
 import { announcedPorts } from '../support/listeners.ts'
 import { main, runWarren } from '../support/run-warren.ts'
+import { hasNatsServer } from '../support/tools.ts'
 import type { TestNode } from './cluster.ts'
-import {
-  busyMachineSettings,
-  CLUSTER_PATIENCE_MS,
-  hasNatsServer,
-  secret,
-  TestCluster,
-} from './cluster.ts'
+import { secret, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { Load } from './load.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
@@ -40,7 +36,6 @@ import { connectAmqp, connectMqtt } from './publishers.ts'
 import { exchangeQos2 } from './qos2-traffic.ts'
 import { connectSurvivors } from './survivors.ts'
 
-const timeout = 2 * CLUSTER_PATIENCE_MS
 const quorum = { arguments: { 'x-queue-type': 'quorum' } }
 const guest = { username: 'guest', password: 'guest' }
 
@@ -99,15 +94,16 @@ function keepRequesting({ host, ports }: TestNode): () => Promise<string[]> {
   }
 }
 
-describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () => {
+describe.skipIf(!hasNatsServer())('a cluster of three nodes', () => {
   let cluster: TestCluster
   let certificates: ReturnType<typeof makeCertificates>
   beforeAll(async () => {
     cluster = new TestCluster()
     certificates = makeCertificates('guest')
     const settings = [
-      ...busyMachineSettings,
       'management.ssl.local=127.0.0.1:0',
+      'log.exchange=true',
+      'event_exchange.enabled=true',
       `ssl_options.keyfile=${certificates.serverKeyFile}`,
     ]
     await cluster.plan({ settings })
@@ -120,8 +116,10 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     }
     const [odd] = cluster.nodes as [TestNode]
     odd.command = [...odd.command, '--set', 'management.cors.max_age=7']
+    for (const node of cluster.nodes)
+      node.command = [...node.command, '--set', `node_tags.name=${node.name}`]
     await cluster.start()
-  }, timeout)
+  })
   beforeEach(() => showLogsOnFailure(cluster))
   afterAll(async () => {
     await cluster.remove()
@@ -205,6 +203,37 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     expect(await read(`/healthchecks/node/${name}`)).toEqual({ status: 'ok' })
     expect(await read(`/nodes/${name}/memory`)).toHaveProperty('memory.total.rss')
     expect(await read(`/auth/attempts/${name}`)).toEqual([])
+  })
+
+  test('changes the settings of the node that is asked, and publishes the log of each', async () => {
+    const [leader, follower] = await cluster.healthy()
+    const { channel } = await open(leader)
+    const { queue } = await channel.assertQueue('', { exclusive: true })
+    await channel.bindQueue(queue, 'amq.rabbitmq.log', 'warning')
+    await channel.bindQueue(queue, 'amq.rabbitmq.event', 'alarm.*')
+    const got: string[] = []
+    await channel.consume(queue, (message) =>
+      got.push(
+        `${message?.fields.routingKey} ${message?.properties.headers?.['node']} ${message?.content}`,
+      ),
+    )
+    const hears = (text: RegExp) =>
+      cluster.until(`${text}`, () => got.some((each) => text.test(each)))
+    const limitOf = async ({ name }: TestNode) =>
+      ((await (await leader.api(`/nodes/${name}`)).json()) as { mem_limit: number }).mem_limit
+    const usual = await limitOf(leader)
+
+    await rabbitmqctl(follower, 'set_vm_memory_high_watermark', 'absolute', '7GB')
+    await hears(new RegExp(`^warning ${follower.name} .*absolute is set to 7GB`))
+    await cluster.until('the follower has it', async () => (await limitOf(follower)) === 7e9)
+    expect(await limitOf(leader)).toBe(usual)
+    expect(await rabbitmqctl(follower, 'status')).toContain(`Tags\n\nname: ${follower.name}`)
+
+    const watermark = `/nodes/${leader.name}/settings/vm_memory_high_watermark.relative`
+    await follower.api(watermark, 'PUT', { value: 0 })
+    await hears(/^alarm.set/)
+    await follower.api(watermark, 'PUT', { value: 0.6 })
+    await hears(/^alarm.cleared/)
   })
 
   test('closes all connections of one node, and none of the others', async () => {
@@ -380,6 +409,13 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     await cluster.until('both have a message', () => deliveries.length + received.length === 2)
 
     const checkSurvivors = await connectSurvivors(cluster, third)
+    const sole = async (node: TestNode, policy: 0 | 1): Promise<Amqp10Peer> => {
+      const to = { host: node.host, port: node.ports.amqp }
+      const peer = await Amqp10Peer.open(to, { open: soleOpen('container', policy) })
+      onTestFinished(() => peer.destroy())
+      return peer
+    }
+    const container = await sole(third, 0)
     const { channel: dying } = await open(leader)
     await dying.assertQueue('owned', { exclusive: true })
     await dying.assertQueue('consumed', { durable: false, autoDelete: true })
@@ -413,6 +449,11 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     const left = await (await open(third)).channel.get('held')
     expect(left && [String(left.content), left.fields.messageCount]).toEqual(['after', 0])
     await checkSurvivors()
+    const { error } = (await (await sole(follower, 0)).expect('close')).performative
+    expect(error?.condition).toBe('amqp:invalid-field')
+    await sole(follower, 1)
+    const { error: takenOver } = (await container.expect('close')).performative
+    expect(takenOver?.condition).toBe('amqp:resource-locked')
     for (const queue of ['owned', 'consumed'])
       expect((await third.api(`/queues/%2F/${queue}`)).status).toBe(404)
 

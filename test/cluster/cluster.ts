@@ -6,14 +6,14 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
-import { signalNatsServer } from '../../core/feed/nats-server.ts'
-import { checkNatsServer } from '../../core/feed/nats-version.ts'
+import { signalNatsServer } from '../../core/cluster/nats/nats-server.ts'
+import { natsFolder } from '../../core/cluster/node/cluster-directory.ts'
 import { accepts, leadersSetting } from '../support/broker.ts'
 import { freePort } from '../support/free-port.ts'
 import { amqpOnly } from '../support/listeners.ts'
 import { main as builtMain } from '../support/run-warren.ts'
 import { shiftClock } from '../support/shifted-clock.ts'
+import { natsServer } from '../support/tools.ts'
 import { eventually, pause } from '../support/wait.ts'
 
 /** An election in JetStream takes up to 9 s, there may be several in a row, and the machine may be busy. */
@@ -23,7 +23,7 @@ export const CLUSTER_PATIENCE_MS = 120_000
  * For clusters that run beside other tests, where any process may stand still for seconds. That must neither cause a
  * takeover nor end a login. The death of a process is noticed at once all the same.
  */
-export const busyMachineSettings: readonly string[] = [
+const busyMachineSettings: readonly string[] = [
   'cluster.failure_timeout=5s',
   ...[
     'handshake_timeout',
@@ -34,17 +34,6 @@ export const busyMachineSettings: readonly string[] = [
 ]
 
 export const secret = 'only for this test cluster'
-export const natsServer: string = process.env['NATS_SERVER'] ?? 'nats-server'
-
-export function hasNatsServer(): boolean {
-  try {
-    checkNatsServer(natsServer)
-    return true
-  } catch (error) {
-    console.log(`the tests of real clusters are left out: ${(error as Error).message}`)
-    return false
-  }
-}
 
 const listenerKeys = {
   amqp: 'listeners.tcp',
@@ -69,6 +58,8 @@ export interface ClusterOptions {
   readonly settings?: readonly string[]
   readonly machines?: readonly Machine[] | undefined
   readonly main?: string | undefined
+  /** For nightly tests of what the default timeouts do. They need the machine for themselves. */
+  readonly hasDefaultTimeouts?: boolean
 }
 
 /** What `/api/nodes` says of one node. */
@@ -201,7 +192,7 @@ export class TestCluster {
 
   /** Prepares one more node, and names it in the settings of all. */
   async add(letter: string): Promise<TestNode> {
-    const { settings = [], machines, main = builtMain } = this.options
+    const { settings = [], machines, main = builtMain, hasDefaultTimeouts } = this.options
     const host = machines?.[this.nodes.length]?.host ?? '127.0.0.1'
     const ports = { cluster: await freePort(3) } as Ports
     for (const key of Object.keys(listenerKeys)) ports[key as 'amqp'] = await freePort()
@@ -217,6 +208,7 @@ export class TestCluster {
           ([name, key]) => `${key}.local=${node.host}:${node.ports[name as 'amqp']}`,
         ),
         ...leadersSetting,
+        ...(hasDefaultTimeouts ? [] : busyMachineSettings),
         ...settings,
       ]
       const start = [process.execPath, main, 'start', '--data-dir', node.dataDir]
@@ -305,7 +297,7 @@ export class TestCluster {
     )
   }
 
-  /** The lines of all nodes, by their time. Of those about single connections, only timeouts and internal errors are kept. */
+  /** The lines of all nodes, by their time. Of those about single connections, only those of the broker closing one are kept. */
   logs(): string[] {
     const lines = this.nodes.flatMap(({ name, output }) =>
       output
@@ -315,7 +307,9 @@ export class TestCluster {
     )
     return lines
       .filter(
-        (line) => !/listening: | -> /.test(line) || /code=(\w+_timeout|internal_error)/.test(line),
+        (line) =>
+          !/listening: | -> /.test(line) ||
+          /closing connection|code=(\w+_timeout|internal_error)/.test(line),
       )
       .sort()
   }

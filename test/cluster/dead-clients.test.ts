@@ -1,12 +1,14 @@
 // What the clients of a dead node leave behind: wills, and auto-delete queues.
 
 import { expect, onTestFinished, test } from 'vitest'
+import { isNightly } from '../support/nightly.ts'
+import { hasNatsServer } from '../support/tools.ts'
 import { deviceWithWill, willWatcher } from '../support/will-devices.ts'
-import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
+import { showLogsOnFailure } from './logs-of-failure.ts'
 import { connectAmqp, connectMqtt } from './publishers.ts'
 
-const isLongForm = process.env['CLUSTER_LONG'] !== undefined
 const longCases = [
   { victim: 'follower', leaders: 1 },
   { victim: 'leader', leaders: 3 },
@@ -15,13 +17,13 @@ const longCases = [
 
 test
   .runIf(hasNatsServer())
-  .each([{ victim: 'leader', leaders: 1 }, ...(isLongForm ? longCases : [])])(
+  .each([{ victim: 'leader', leaders: 1 }, ...(isNightly ? longCases : [])])(
   'after the kill of a $victim ($leaders leading), its wills come once and its auto-delete queues go',
-  { timeout: 2 * CLUSTER_PATIENCE_MS },
   async ({ leaders, victim }) => {
     const cluster = new TestCluster()
     onTestFinished(() => cluster.remove())
     await cluster.plan({ settings: ['shards=3', `cluster.leaders=${leaders}`] })
+    showLogsOnFailure(cluster)
     await cluster.start()
     const [first, second, survivor] = await cluster.spreadLeaders()
     const doomed = victim === 'leader' ? first : second

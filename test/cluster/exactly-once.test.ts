@@ -3,15 +3,15 @@
 
 import { setMaxListeners } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
+import { isNightly } from '../support/nightly.ts'
 import type { TestNode } from './cluster.ts'
-import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { TestCluster } from './cluster.ts'
 import { subscribers } from './subscribers.ts'
 
 const [clients, kills] = [60, 9]
 
-test.runIf(process.env['CLUSTER_LONG'] !== undefined && hasNatsServer())(
+test.runIf(isNightly)(
   'each message of QoS 2 comes once while three leaders are killed in turn',
-  { timeout: kills * CLUSTER_PATIENCE_MS },
   async () => {
     const [cluster, life] = [new TestCluster(), new AbortController()]
     setMaxListeners(clients, life.signal)
@@ -19,7 +19,7 @@ test.runIf(process.env['CLUSTER_LONG'] !== undefined && hasNatsServer())(
       life.abort()
       return cluster.remove()
     })
-    await cluster.plan({ settings: ['cluster.leaders=3', 'shards=3'] })
+    await cluster.plan({ hasDefaultTimeouts: true, settings: ['cluster.leaders=3', 'shards=3'] })
     await cluster.start()
     const problems: string[] = []
     const report = (problem: unknown): void => void problems.push(String(problem))

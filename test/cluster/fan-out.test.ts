@@ -1,11 +1,12 @@
 // The consumers on one node share their copy of a message (shared/bus/repeated-entries.ts). Each must still get the
-// right bytes while the leader changes. With CLUSTER_OLD_MAIN, one node runs another build.
+// right bytes while the leader changes.
 
 import { setMaxListeners } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
-import { main, runWarren } from '../support/run-warren.ts'
+import { isNightly } from '../support/nightly.ts'
+import { runWarren } from '../support/run-warren.ts'
 import type { TestNode } from './cluster.ts'
-import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { connectAmqp } from './publishers.ts'
 
@@ -13,16 +14,13 @@ const sizes = [0, 300, 1024, 1024, 1024, 70_000]
 const bodyOf = (id: number): Buffer =>
   Buffer.alloc(id % 200 === 0 ? 3e6 : (sizes[id % sizes.length] as number), `${id} `)
 
-test.runIf(process.env['CLUSTER_LONG'] && hasNatsServer())(
+test.runIf(isNightly)(
   'consumers on all nodes get each message of a fan-out while each node leads in turn',
   async () => {
     const cluster = new TestCluster()
     onTestFinished(() => cluster.remove())
-    await cluster.plan({ settings: [...busyMachineSettings, 'shards=2'] })
+    await cluster.plan({ settings: ['shards=2'] })
     const [first] = cluster.nodes as [TestNode]
-    first.command = first.command.map((word) =>
-      word === main ? (process.env['CLUSTER_OLD_MAIN'] ?? main) : word,
-    )
     await cluster.start()
     const life = lifeOfTest()
     setMaxListeners(0, life.signal)
@@ -60,5 +58,4 @@ test.runIf(process.env['CLUSTER_LONG'] && hasNatsServer())(
     await cluster.until('all have every message', () => received.every(({ size }) => size === sent))
     expect(wrong).toEqual([])
   },
-  2 * CLUSTER_PATIENCE_MS,
 )

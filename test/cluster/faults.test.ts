@@ -1,18 +1,19 @@
-// The long form: random faults under load, with a check of the ledger after every few (see test/cluster/README.md).
+// Random faults under load, with a check of the ledger after every few (see test/cluster/README.md).
 
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { expect, onTestFinished, test } from 'vitest'
 import { Random } from '../sim/random.ts'
 import { leadersSetting } from '../support/broker.ts'
+import { firstSeed, hasMachines, isNightly } from '../support/nightly.ts'
 import type { TestNode } from './cluster.ts'
 import { TestCluster } from './cluster.ts'
 import { machineFaults, processFaults } from './faults.ts'
 import { Load } from './load.ts'
 import { createDisk, createMachines, unmountDisk } from './machines.ts'
 
-const { CLUSTER_FAULTS, CLUSTER_LOGS, CLUSTER_MACHINES, CLUSTER_ONLY, SIM_SEED } = process.env
-const count = Number(CLUSTER_FAULTS ?? 0)
+const { CLUSTER_LOGS, CLUSTER_ONLY } = process.env
+const count = 100
 const faultsPerCheck = 10
 
 function saveLogs(cluster: TestCluster): void {
@@ -25,9 +26,9 @@ function saveLogs(cluster: TestCluster): void {
   }
 }
 
-test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, async () => {
-  const random = new Random(Number(SIM_SEED ?? 1))
-  const machines = CLUSTER_MACHINES === undefined ? undefined : createMachines()
+test.runIf(isNightly)('nothing that was confirmed is lost', { timeout: 0 }, async () => {
+  const random = new Random(firstSeed)
+  const machines = hasMachines ? createMachines() : undefined
   const faults = { ...processFaults, ...(machines && machineFaults) }
   const names = CLUSTER_ONLY?.split(',') ?? Object.keys(faults)
   expect(Object.keys(faults)).toEqual(expect.arrayContaining(names))
@@ -42,6 +43,7 @@ test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, a
   })
   // With so short a feed, a node that was away often needs a snapshot.
   await cluster.plan({
+    hasDefaultTimeouts: true,
     machines,
     settings: [
       `shards=${process.env['CLUSTER_SHARDS'] ?? 2}`,

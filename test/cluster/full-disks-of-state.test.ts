@@ -3,9 +3,9 @@
 import { spawnSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { describe, test } from 'vitest'
+import { hasMachines } from '../support/nightly.ts'
 import { Command, text, u32 } from '../support/stream-peer.ts'
 import type { TestNode } from './cluster.ts'
-import { CLUSTER_PATIENCE_MS } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { openChannel } from './open-channel.ts'
 import { connectMqtt, connectStream, storedSession } from './publishers.ts'
@@ -49,97 +49,93 @@ async function repeat(
   await Promise.all(Array.from({ length: clients }, run))
 }
 
-describe.runIf(process.env['CLUSTER_MACHINES'])(
-  'the disks of a cluster do not become full',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
-  () => {
-    test('by retained messages, whose space comes back when their vhost is deleted', async () => {
-      const { cluster, other, lastingAlarm, expectRecovery } = await startOnSmallDisks()
-      await other.api('/vhosts/devices', 'PUT')
-      const life = lifeOfTest()
-      const device = await connectMqtt(other, life, { username: 'devices:guest' })
-      let sent = 0
-      const send = (): void => {
-        const options = { qos: 1, retain: true } as const
-        device.publish(`t/${sent++}`, Buffer.alloc(64_000), options, (error) => error || send())
-      }
-      while (sent < 50) send()
-      await lastingAlarm()
-      life.abort()
-      await other.api('/vhosts/devices', 'DELETE')
-      const hasRoom = (node: TestNode) => freeMegabytes(node) > 2 * limitMegabytes
-      await expectRecovery()
-      await cluster.until('the space is back', () => cluster.nodes.every(hasRoom))
-    })
+describe.runIf(hasMachines)('the disks of a cluster do not become full', () => {
+  test('by retained messages, whose space comes back when their vhost is deleted', async () => {
+    const { cluster, other, lastingAlarm, expectRecovery } = await startOnSmallDisks()
+    await other.api('/vhosts/devices', 'PUT')
+    const life = lifeOfTest()
+    const device = await connectMqtt(other, life, { username: 'devices:guest' })
+    let sent = 0
+    const send = (): void => {
+      const options = { qos: 1, retain: true } as const
+      device.publish(`t/${sent++}`, Buffer.alloc(64_000), options, (error) => error || send())
+    }
+    while (sent < 50) send()
+    await lastingAlarm()
+    life.abort()
+    await other.api('/vhosts/devices', 'DELETE')
+    const hasRoom = (node: TestNode) => freeMegabytes(node) > 2 * limitMegabytes
+    await expectRecovery()
+    await cluster.until('the space is back', () => cluster.nodes.every(hasRoom))
+  })
 
-    test('by the one retained message that each new connection may send', () =>
-      attackAtLimit((node) =>
+  test('by the one retained message that each new connection may send', () =>
+    attackAtLimit((node) =>
+      repeat(4, 2e6, async (index, life) => {
+        const device = await connectMqtt(node, life, { protocolVersion: 5 })
+        await device.publishAsync(`t/${index}`, Buffer.alloc(2e6), { qos: 1, retain: true })
+      }),
+    ))
+
+  test.for([
+    ['retained wills', 0],
+    ['delayed wills', 3600],
+  ] as const)('by %s', ([, willDelayInterval]) =>
+    attackAtLimit((node) =>
+      repeat(32, 60_000, (index, life) => {
+        const properties = { willDelayInterval }
+        const will = {
+          topic: `t/${index}`,
+          payload: Buffer.alloc(60_000),
+          retain: true,
+          properties,
+        }
+        return connectMqtt(node, life, { ...storedSession(`${index}`), will })
+      }),
+    ),
+  )
+
+  test('by the retained messages that sessions keep until they are acknowledged', () =>
+    attackAtLimit(
+      (node) =>
+        repeat(4, 2e6, async (index) => {
+          const device = await connectMqtt(node, lifeOfTest(), storedSession(`${index}`))
+          // The client acknowledges a message only when this function calls back.
+          device.handleMessage = () => {}
+          await device.subscribeAsync('large', { qos: 1 })
+        }),
+      async (node) => {
+        const device = await connectMqtt(node, lifeOfTest())
+        await device.publishAsync('large', Buffer.alloc(2e6), { qos: 1, retain: true })
+        await repeat(4, 2e6, (index, life) => connectMqtt(node, life, storedSession(`${index}`)))
+      },
+    ))
+
+  test('by bindings with large arguments', () =>
+    attackAtLimit(
+      (node) =>
         repeat(4, 2e6, async (index, life) => {
-          const device = await connectMqtt(node, life, { protocolVersion: 5 })
-          await device.publishAsync(`t/${index}`, Buffer.alloc(2e6), { qos: 1, retain: true })
-        }),
-      ))
-
-    test.for([
-      ['retained wills', 0],
-      ['delayed wills', 3600],
-    ] as const)('by %s', ([, willDelayInterval]) =>
-      attackAtLimit((node) =>
-        repeat(32, 60_000, (index, life) => {
-          const properties = { willDelayInterval }
-          const will = {
-            topic: `t/${index}`,
-            payload: Buffer.alloc(60_000),
-            retain: true,
-            properties,
+          const channel = await openChannel(node, life)
+          for (let count = 0; count < 40; count++) {
+            const args = { index, count, padding: 'x'.repeat(50_000) }
+            await channel.bindQueue('jobs', 'amq.direct', 'key', args)
           }
-          return connectMqtt(node, life, { ...storedSession(`${index}`), will })
         }),
-      ),
-    )
+      async (node) => (await openChannel(node)).assertQueue('jobs'),
+    ))
 
-    test('by the retained messages that sessions keep until they are acknowledged', () =>
-      attackAtLimit(
-        (node) =>
-          repeat(4, 2e6, async (index) => {
-            const device = await connectMqtt(node, lifeOfTest(), storedSession(`${index}`))
-            // The client acknowledges a message only when this function calls back.
-            device.handleMessage = () => {}
-            await device.subscribeAsync('large', { qos: 1 })
-          }),
-        async (node) => {
-          const device = await connectMqtt(node, lifeOfTest())
-          await device.publishAsync('large', Buffer.alloc(2e6), { qos: 1, retain: true })
-          await repeat(4, 2e6, (index, life) => connectMqtt(node, life, storedSession(`${index}`)))
-        },
-      ))
-
-    test('by bindings with large arguments', () =>
-      attackAtLimit(
-        (node) =>
-          repeat(4, 2e6, async (index, life) => {
-            const channel = await openChannel(node, life)
-            for (let count = 0; count < 40; count++) {
-              const args = { index, count, padding: 'x'.repeat(50_000) }
-              await channel.bindQueue('jobs', 'amq.direct', 'key', args)
-            }
-          }),
-        async (node) => (await openChannel(node)).assertQueue('jobs'),
-      ))
-
-    test('by the offsets that a reader of a stream stores', () =>
-      attackAtLimit(
-        (node) =>
-          repeat(2, 2.5e6, async (index, life) => {
-            const reader = await connectStream(node, life)
-            for (let count = 0; count < 10_000; count++) {
-              const name = text(String(count % 200).padEnd(250))
-              reader.send(Command.storeOffset, name, text('log'), u32(0), u32(index))
-            }
-            await reader.call(Command.queryOffset, text('0'.padEnd(250)), text('log'))
-          }),
-        async (node) =>
-          (await openChannel(node)).assertQueue('log', { arguments: { 'x-queue-type': 'stream' } }),
-      ))
-  },
-)
+  test('by the offsets that a reader of a stream stores', () =>
+    attackAtLimit(
+      (node) =>
+        repeat(2, 2.5e6, async (index, life) => {
+          const reader = await connectStream(node, life)
+          for (let count = 0; count < 10_000; count++) {
+            const name = text(String(count % 200).padEnd(250))
+            reader.send(Command.storeOffset, name, text('log'), u32(0), u32(index))
+          }
+          await reader.call(Command.queryOffset, text('0'.padEnd(250)), text('log'))
+        }),
+      async (node) =>
+        (await openChannel(node)).assertQueue('log', { arguments: { 'x-queue-type': 'stream' } }),
+    ))
+})

@@ -3,11 +3,11 @@
 import { readdirSync } from 'node:fs'
 import { connect } from 'amqplib'
 import { expect, onTestFinished, test } from 'vitest'
+import { isNightly } from '../support/nightly.ts'
 import { canInspectProcesses, ownResidentBytes } from '../support/process-tree.ts'
 import type { TestNode } from './cluster.ts'
-import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { TestCluster } from './cluster.ts'
 
-const isLongForm = process.env['CLUSTER_LONG'] !== undefined
 const turns = 8
 
 async function refillQueues({ url }: TestNode): Promise<void> {
@@ -33,19 +33,13 @@ async function handOver(cluster: TestCluster, from: TestNode, to: TestNode): Pro
   await cluster.until('the last leader has a standby', () => from.hasStartedStandby)
 }
 
-test.runIf(isLongForm && canInspectProcesses && hasNatsServer())(
+test.runIf(isNightly && canInspectProcesses)(
   'a node that leads again and again keeps no memory, threads or files of its earlier turns',
-  { timeout: 5 * CLUSTER_PATIENCE_MS },
   async () => {
     const cluster = new TestCluster()
     onTestFinished(() => cluster.remove())
     await cluster.plan({
-      settings: [
-        ...busyMachineSettings,
-        'cluster.leaders=1',
-        'shards=4',
-        'total_memory_available_override_value=2GiB',
-      ],
+      settings: ['cluster.leaders=1', 'shards=4', 'total_memory_available_override_value=2GiB'],
     })
     await cluster.start()
     const [node, other, third] = await cluster.healthy()

@@ -5,14 +5,17 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePort } from '../support/free-port.ts'
+import { isNightly } from '../support/nightly.ts'
 import { TestCluster, TestNode } from './cluster.ts'
 import { Load } from './load.ts'
 
-const { CLUSTER_LONG } = process.env
 const protocols = ['amqp', 'mqtt', 'stomp', 'stream'] as const
 
 function configFor(nodes: readonly TestNode[], proxy: TestNode): string {
-  const page = readFileSync(new URL('../../core/cluster/DEPLOYMENT.md', import.meta.url), 'utf8')
+  const page = readFileSync(
+    new URL('../../docs/operate/cluster-deployment.md', import.meta.url),
+    'utf8',
+  )
   const [, defaults, section = ''] = /```haproxy\n(.*?)listen amqp(.*?)```/s.exec(page) ?? []
   const sections = protocols.map((protocol) =>
     `listen ${protocol}${section}`
@@ -25,7 +28,7 @@ function configFor(nodes: readonly TestNode[], proxy: TestNode): string {
   return defaults + sections.join('')
 }
 
-test.skipIf(!CLUSTER_LONG)(
+test.runIf(isNightly)(
   'a rolling restart behind HAProxy loses nothing',
   { timeout: 0 },
   async () => {
@@ -35,7 +38,10 @@ test.skipIf(!CLUSTER_LONG)(
     const withHeaders = ['', 'mqtt.', 'stomp.', 'stream.'].map(
       (each) => `${each}proxy_protocol=true`,
     )
-    await cluster.plan({ settings: ['trusted_proxies.1=127.0.0.1', ...withHeaders] })
+    await cluster.plan({
+      hasDefaultTimeouts: true,
+      settings: ['trusted_proxies.1=127.0.0.1', ...withHeaders],
+    })
     await cluster.start()
     const nodes = await cluster.healthy()
     const proxy = new TestNode('haproxy', '127.0.0.1', { ...nodes[0].ports }, '')

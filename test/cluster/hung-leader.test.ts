@@ -2,18 +2,18 @@
 
 import { expect, onTestFinished, test } from 'vitest'
 import { allowHangs, hang } from '../support/hung-thread.ts'
-import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { hasNatsServer } from '../support/tools.ts'
+import { TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { connectAmqp } from './publishers.ts'
 
 test.runIf(hasNatsServer())(
   'another node takes over from a leader whose shard hangs, and its clients stay connected',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
   async () => {
     const cluster = new TestCluster()
     onTestFinished(() => cluster.remove())
     await cluster.plan({
-      settings: [...busyMachineSettings, 'cluster.leaders=1', 'shards=1', 'thread_timeout=8s'],
+      settings: ['cluster.leaders=1', 'shards=1', 'thread_timeout=8s'],
     })
     for (const each of cluster.nodes) each.env = allowHangs(`${each.dataDir}.threads`)
     await cluster.start()

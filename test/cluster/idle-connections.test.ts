@@ -1,9 +1,10 @@
-// After a takeover, most shards hear of a connection only when it uses them (core/failover/shard-journal.ts).
+// After a takeover, most shards hear of a connection only when it uses them (core/cluster/failover/shard-journal.ts).
 
 import { once } from 'node:events'
 import type { ConfirmChannel, GetMessage } from 'amqplib'
 import { expect, onTestFinished, test } from 'vitest'
-import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { isNightly } from '../support/nightly.ts'
+import { TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { connectAmqp } from './publishers.ts'
 
@@ -19,14 +20,13 @@ async function roundTrip(channel: ConfirmChannel, queue: string, text: string): 
   channel.ack(again)
 }
 
-test.runIf(process.env['CLUSTER_LONG'] !== undefined && hasNatsServer()).each([1, 3])(
+test.runIf(isNightly).each([1, 3])(
   'connections that were idle while the other nodes went down keep their queues and go on (%i leaders)',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
   async (leaders) => {
     const cluster = new TestCluster()
     onTestFinished(() => cluster.remove())
     const settings = [`cluster.leaders=${leaders}`, 'shards=3', 'queue_leader_locator=balanced']
-    await cluster.plan({ settings: [...busyMachineSettings, ...settings] })
+    await cluster.plan({ settings })
     await cluster.start()
     const [leader, node, other] = await cluster.spreadLeaders()
     const kinds = [{}, { exclusive: true }, { durable: false, autoDelete: true }]

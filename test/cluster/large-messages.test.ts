@@ -11,8 +11,9 @@ import {
   mappedBytes,
   ownResidentBytes,
 } from '../support/process-tree.ts'
+import { hasNatsServer } from '../support/tools.ts'
 import type { TestNode } from './cluster.ts'
-import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
 import { connectAmqp } from './publishers.ts'
@@ -34,7 +35,6 @@ describe.runIf(canInspectProcesses && hasNatsServer())('nodes with 1 GiB', () =>
     cluster = new TestCluster()
     await cluster.plan({
       settings: [
-        ...busyMachineSettings,
         'cluster.failure_timeout=15s',
         'cluster.leaders=1',
         'cluster.standby=false',
@@ -67,9 +67,7 @@ describe.runIf(canInspectProcesses && hasNatsServer())('nodes with 1 GiB', () =>
     expect(Math.round(Number(limit) / mebibyte)).toBe(123)
   })
 
-  test('pass more large messages at once than a gateway holds, and give the memory back', {
-    timeout: 4 * CLUSTER_PATIENCE_MS,
-  }, async () => {
+  test('pass more large messages at once than a gateway holds, and give the memory back', async () => {
     showLogsOnFailure(cluster)
     const [leader, follower] = nodes
     const idle = nodes.map(mainOf)

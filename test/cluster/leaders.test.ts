@@ -6,8 +6,9 @@ import { receivedQueues, sessionQueue, sharedQueue } from '../../gateways/mqtt/m
 import { placeQueue } from '../../shared/placement.ts'
 import { runWarren } from '../support/run-warren.ts'
 import { connectAsGuest } from '../support/stream-library.ts'
+import { hasNatsServer } from '../support/tools.ts'
 import type { TestNode } from './cluster.ts'
-import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { Load } from './load.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
@@ -15,7 +16,6 @@ import { connectAmqp, connectMqtt } from './publishers.ts'
 import { queueUsers } from './queue-users.ts'
 import { connectSurvivors } from './survivors.ts'
 
-const timeout = 2 * CLUSTER_PATIENCE_MS
 const groups = [0, 1, 2]
 
 /** A name that begins with `prefix`, for a queue in that group. Each group has one shard. */
@@ -40,15 +40,15 @@ async function declareSpread(channel: ConfirmChannel, name: string): Promise<str
   return queues
 }
 
-describe.skipIf(!hasNatsServer())('a cluster with three leaders', { timeout }, () => {
+describe.skipIf(!hasNatsServer())('a cluster with three leaders', () => {
   let cluster: TestCluster
   beforeAll(async () => {
     cluster = new TestCluster()
     await cluster.plan({
-      settings: ['cluster.leaders=3', 'shards=3', ...busyMachineSettings],
+      settings: ['cluster.leaders=3', 'shards=3'],
     })
     await cluster.start()
-  }, timeout)
+  })
   beforeEach(() => showLogsOnFailure(cluster))
   afterAll(() => cluster.remove())
 

@@ -2,13 +2,13 @@
 
 import { expect, onTestFinished, test } from 'vitest'
 import { consume, drain, send } from '../support/clients.ts'
-import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { isNightly } from '../support/nightly.ts'
+import { TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { connectAmqp } from './publishers.ts'
 
-test.runIf(process.env['CLUSTER_LONG'] !== undefined && hasNatsServer())(
+test.runIf(isNightly)(
   'streams are read and reset, and delayed messages delivered, whichever node has them',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
   async () => {
     const cluster = new TestCluster()
     onTestFinished(() => cluster.remove())

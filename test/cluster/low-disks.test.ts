@@ -5,7 +5,8 @@ import { renameSync, writeFileSync } from 'node:fs'
 import type mqtt from 'mqtt'
 import { expect, onTestFinished, test } from 'vitest'
 import { Command, oneMessage, text, u8 } from '../support/stream-peer.ts'
-import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { hasNatsServer } from '../support/tools.ts'
+import { TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
 import { openChannel } from './open-channel.ts'
@@ -18,7 +19,7 @@ async function startCluster() {
   onTestFinished(() => cluster.remove())
   showLogsOnFailure(cluster)
   const settings = ['disk_free_limit.absolute=900MB', 'mqtt.disconnect_on_unauthorized=false']
-  await cluster.plan({ settings: [...busyMachineSettings, ...settings, 'shards=1'] })
+  await cluster.plan({ settings: [...settings, 'shards=1'] })
   const state = `${cluster.folder}/free`
   const setFree = (bytes: number): void => {
     writeFileSync(`${state}.new`, String(bytes))
@@ -34,7 +35,6 @@ async function startCluster() {
 
 test.runIf(hasNatsServer())(
   'far below the limit, publishes are refused, and then dead letters wait',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
   async () => {
     const { cluster, leader, node, setFree } = await startCluster()
     const channel = await openChannel(node)
@@ -95,7 +95,6 @@ test.runIf(hasNatsServer())(
 
 test.runIf(hasNatsServer())(
   'far below the limit, little else is stored, but sessions can be resumed and retained messages deleted',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
   async () => {
     const { cluster, node, setFree } = await startCluster()
     const received: string[] = []

@@ -5,6 +5,7 @@ import { setMaxListeners } from 'node:events'
 import type { Channel, ChannelModel, ConsumeMessage } from 'amqplib'
 import { expect, onTestFinished, test } from 'vitest'
 import { Random } from '../sim/random.ts'
+import { firstSeed, isNightly } from '../support/nightly.ts'
 import { pause, within } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
@@ -12,19 +13,18 @@ import { lifeOfTest } from './life-of-test.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
 import { connectAmqp, connectMqtt, publishers, routingKey } from './publishers.ts'
 
-const rounds = Number(process.env['CLUSTER_MEMORY_ROUNDS'] ?? 0)
-const seed = Number(process.env['SIM_SEED'] ?? 1)
+const rounds = 5
 const mebibyte = 2 ** 20
 /** The arena has 512 MiB more than the watermark, and a round publishes more than both together. */
 const [watermarkBytes, roundBytes] = [600 * mebibyte, 1200 * mebibyte]
 const queues = ['q1', 'q2', 'q3', 'q4']
 
-test.runIf(rounds > 0)('a cluster recovers from full memory', { timeout: 0 }, async () => {
+test.runIf(isNightly)('a cluster recovers from full memory', { timeout: 0 }, async () => {
   const cluster = await startCluster()
-  for (let i = 0; i < rounds; i++) await new Round(cluster, seed + i).run()
+  for (let i = 0; i < rounds; i++) await new Round(cluster, firstSeed + i).run()
 })
 
-test.runIf(rounds > 0)(
+test.runIf(isNightly)(
   'handing over one of several groups raises no alarm',
   { timeout: 0 },
   async () => {
@@ -53,7 +53,7 @@ test.runIf(rounds > 0)(
   },
 )
 
-test.runIf(rounds > 0)('publishes that were held back arrive', { timeout: 400_000 }, async () => {
+test.runIf(isNightly)('publishes that were held back arrive', async () => {
   const cluster = await startCluster('cluster.leaders=1')
   const [, node] = await cluster.healthy()
   const life = lifeOfTest()
@@ -262,4 +262,4 @@ class Round {
   }
 }
 
-const body = Buffer.alloc(rounds > 0 ? 15 * mebibyte : 0)
+const body = Buffer.alloc(isNightly ? 15 * mebibyte : 0)

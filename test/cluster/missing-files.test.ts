@@ -1,17 +1,17 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { hasNatsServer } from '../support/tools.ts'
+import { TestCluster } from './cluster.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
 
 test.runIf(hasNatsServer())(
   'a node that has lost a file of rows ends, and leads with all data after a new copy',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
   async () => {
     const cluster = new TestCluster()
     showLogsOnFailure(cluster)
     onTestFinished(() => cluster.remove())
-    await cluster.plan({ settings: [...busyMachineSettings, 'shards=1', 'cluster.leaders=1'] })
+    await cluster.plan({ settings: ['shards=1', 'cluster.leaders=1'] })
     await cluster.start()
     const [leader, node] = await cluster.healthy()
     await leader.api('/queues/%2F/kept', 'PUT', { durable: true })

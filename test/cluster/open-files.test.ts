@@ -4,7 +4,8 @@ import { expect, onTestFinished, test } from 'vitest'
 import { allowHangs, hang } from '../support/hung-thread.ts'
 import { openIdleSockets } from '../support/idle-sockets.ts'
 import { hasPrlimit } from '../support/open-files-limit.ts'
-import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { hasNatsServer } from '../support/tools.ts'
+import { TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { connectAmqp } from './publishers.ts'
 
@@ -12,14 +13,12 @@ const limit = 512
 
 test.runIf(hasNatsServer() && hasPrlimit)(
   'a cluster compacts, answers and takes over while all nodes have more HTTP clients than descriptors',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
   async () => {
     const cluster = new TestCluster()
     onTestFinished(() => cluster.remove())
     await cluster.plan({
       machines: Array(3).fill({ host: '127.0.0.1', prefix: ['prlimit', `--nofile=${limit}`] }),
       settings: [
-        ...busyMachineSettings,
         'cluster.leaders=1',
         'shards=1',
         'thread_timeout=1h',

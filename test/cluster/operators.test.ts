@@ -21,7 +21,8 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { readFacts } from '../../core/store/files/node-directory.ts'
 import { accepts, clusterLeaders, startWarren } from '../support/broker.ts'
 import { amqpOnly, announcedPorts } from '../support/listeners.ts'
-import { main as builtMain, runWarren } from '../support/run-warren.ts'
+import { isNightly } from '../support/nightly.ts'
+import { runWarren } from '../support/run-warren.ts'
 import { eventually } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
 import { TestCluster } from './cluster.ts'
@@ -31,19 +32,12 @@ import { showLogsOnFailure } from './logs-of-failure.ts'
 import { openChannel } from './open-channel.ts'
 import { connectAmqp, connectMqtt } from './publishers.ts'
 
-const oldMain = process.env['CLUSTER_OLD_MAIN']
-
-async function startCluster(
-  main?: string,
-  ...more: string[]
-): Promise<{ cluster: TestCluster; load: Load }> {
+async function startCluster(...more: string[]): Promise<{ cluster: TestCluster; load: Load }> {
   const cluster = new TestCluster()
   const load = new Load(cluster, 300)
   showLogsOnFailure(cluster, 80)
   onTestFinished(() => load.stop().then(() => cluster.remove()))
-  // An earlier build may have another default, and the ledger has transient messages.
-  const ofOldBuild = main === undefined ? [] : ['cluster.replicate_transient=all']
-  await cluster.plan({ main, settings: ['cluster.failure_timeout=5s', ...ofOldBuild, ...more] })
+  await cluster.plan({ settings: more })
   await cluster.start()
   return { cluster, load }
 }
@@ -54,7 +48,7 @@ async function giveAllGroups(cluster: TestCluster, { name, ports }: TestNode): P
   await cluster.until('it leads all', async () => (await runWarren(rebalance)).err === '')
 }
 
-describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () => {
+describe.runIf(isNightly)('operators', { timeout: 0 }, () => {
   test('of two joins at the same time, each one that is accepted is carried out', async () => {
     const { cluster } = await startCluster()
     const founders = await cluster.healthy()
@@ -226,7 +220,7 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
   })
 
   test('limit the HTTP connections of an address on each node by itself', async () => {
-    const { cluster } = await startCluster(undefined, 'max_connections_per_address=20')
+    const { cluster } = await startCluster('max_connections_per_address=20')
     for (const { host, ports } of await cluster.healthy()) {
       const sockets = Array.from({ length: 30 }, () =>
         connect({ host, port: ports.http, localAddress: '127.0.0.9' }).on('error', () => {}),
@@ -251,7 +245,6 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
     const { cluster } = await startCluster(
-      undefined,
       `definitions.https.url=${url}`,
       `log.audit.file=${folder}/logs/audit`,
     )
@@ -383,7 +376,7 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     async (days) => {
       const cluster = new TestCluster()
       onTestFinished(() => cluster.remove())
-      await cluster.plan({ settings: ['cluster.failure_timeout=5s'] })
+      await cluster.plan()
       for (const node of cluster.nodes) node.shiftClock(0)
       await cluster.start()
       const [wrong, other] = await cluster.healthy()
@@ -431,7 +424,7 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     const [keyFile, ca] = [`${dir}/server.key`, readFileSync(`${dir}/ca.pem`)]
     const files = [`ssl_options.certfile=${dir}/server.pem`, `ssl_options.keyfile=${keyFile}`]
     const listeners = ['management.ssl.local=127.0.0.1:0', 'listeners.ssl.local=127.0.0.1:0']
-    await cluster.plan({ settings: ['cluster.failure_timeout=5s', ...files, ...listeners] })
+    await cluster.plan({ settings: [...files, ...listeners] })
     await cluster.start()
     const [leader, other] = await cluster.healthy()
     writeFileSync(keyFile, '')
@@ -467,55 +460,6 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
         connectTo(protocol, readFileSync(`${dir}/ca.pem`)),
       )
   })
-
-  test.skipIf(!oldMain)(
-    'upgrade node by node, and mixed versions talk or say why not',
-    async () => {
-      const { cluster, load } = await startCluster(oldMain)
-      const nodes = await cluster.healthy()
-      await load.start()
-      for (const node of nodes.toReversed()) {
-        await node.end('SIGTERM')
-        node.command = node.command.map((word) => (word === oldMain ? builtMain : word))
-        node.output = ''
-        node.start()
-        const outcome = node === nodes[2] ? /.*(ready in|with protocol \d).*/ : /ready in.*/
-        console.log(
-          (await cluster.until('it talks or refuses', () => outcome.exec(node.output)))[0],
-        )
-        await load.flows([node === nodes[2] ? nodes[0] : node])
-      }
-      // The earlier build may not track deliveries.
-      expect((await load.check()).filter((problem) => !problem.startsWith('retried'))).toEqual([])
-    },
-  )
-
-  test.skipIf(!oldMain).each([
-    ['new', oldMain, builtMain],
-    ['old', builtMain, oldMain],
-  ])(
-    'an empty node of the %s version copies the data from the other one',
-    async (_, leaders, own) => {
-      const { cluster, load } = await startCluster(leaders)
-      const [leader, node] = await cluster.healthy()
-      await load.start([leader])
-      node.command = node.command.map((word) => (word === leaders ? (own as string) : word))
-      // The node needs no copy as long as the replication log has all from its beginning.
-      await cluster.until('it has copied the data', async () => {
-        await node.end('SIGTERM')
-        rmSync(node.dataDir, { recursive: true })
-        node.start()
-        await cluster.healthy()
-        await load.flows([leader])
-        return node.output.includes('the copy of the data is complete')
-      })
-      await cluster.until('it leads', async () => {
-        await leader.api(`/nodes/${node.name}/leadership`, 'PUT').catch(() => {})
-        return (await cluster.healthy())[0] === node
-      })
-      expect(await load.check()).toEqual([])
-    },
-  )
 
   test.skipIf(process.getuid?.() !== 0)('let nodes find each other by DNS', async () => {
     const cluster = new TestCluster()
@@ -634,7 +578,7 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
 
   test('see all publishers blocked by the memory of one of several leaders, until its queue is purged', async () => {
     const limit = 'vm_memory_high_watermark.absolute=900MB'
-    const { cluster } = await startCluster(undefined, 'cluster.leaders=3', limit)
+    const { cluster } = await startCluster('cluster.leaders=3', limit)
     const [first] = await cluster.spreadLeaders()
     const life = lifeOfTest()
     const connection = await connectAmqp(first.url, life)
@@ -660,7 +604,7 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
   })
 
   test('back up a running cluster with three leaders, and restore it with two', async () => {
-    const { cluster, load } = await startCluster(undefined, 'cluster.leaders=3')
+    const { cluster, load } = await startCluster('cluster.leaders=3')
     const [first] = await cluster.spreadLeaders()
     await load.start([first])
     await load.stop()

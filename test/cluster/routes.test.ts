@@ -1,15 +1,15 @@
 // Dry runs and marks work through every node, whichever leads the queues.
 
 import { expect, onTestFinished, test } from 'vitest'
-import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { isNightly } from '../support/nightly.ts'
+import { TestCluster } from './cluster.ts'
 
-test.runIf(process.env['CLUSTER_LONG'] !== undefined && hasNatsServer())(
+test.runIf(isNightly)(
   'every node finds the full queues, and takes the mark that another has given',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
   async () => {
     const cluster = new TestCluster()
     onTestFinished(() => cluster.remove())
-    await cluster.plan({ settings: [...busyMachineSettings, 'cluster.leaders=2', 'shards=2'] })
+    await cluster.plan({ settings: ['cluster.leaders=2', 'shards=2'] })
     await cluster.start()
     const nodes = await cluster.healthy()
     const [first, second] = nodes

@@ -4,7 +4,7 @@ import { statfsSync } from 'node:fs'
 import type { ConfirmChannel } from 'amqplib'
 import { expect, onTestFinished } from 'vitest'
 import type { TestNode } from './cluster.ts'
-import { busyMachineSettings, TestCluster } from './cluster.ts'
+import { TestCluster } from './cluster.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
 import { createMemoryDisk, unmountDisk } from './machines.ts'
 import { openChannel } from './open-channel.ts'
@@ -33,7 +33,7 @@ interface SmallDisks {
 
 export async function startOnSmallDisks(): Promise<SmallDisks> {
   const cluster = new TestCluster()
-  await cluster.plan({ settings: [...busyMachineSettings, `shards=${shards}`] })
+  await cluster.plan({ settings: [`shards=${shards}`] })
   showLogsOnFailure(cluster)
   for (const node of cluster.nodes) createMemoryDisk(node, diskMebibytes)
   let leastFree = Number.POSITIVE_INFINITY

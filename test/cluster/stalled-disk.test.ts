@@ -6,12 +6,13 @@ import { join } from 'node:path'
 import { connect } from '@nats-io/transport-node'
 import { expect, onTestFinished, test } from 'vitest'
 import { natsLogin } from '../../bench/cluster/engine.ts'
-import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
-import { probeFileIn } from '../../core/feed/disk-stall.ts'
-import { streamFolder } from '../../core/feed/stream-file-sync.ts'
+import { probeFileIn } from '../../core/cluster/nats/disk-stall.ts'
+import { streamFolder } from '../../core/cluster/nats/stream-file-sync.ts'
+import { natsFolder } from '../../core/cluster/node/cluster-directory.ts'
+import { hasMachines } from '../support/nightly.ts'
 import { stallWrites } from '../support/stalled-file.ts'
 import type { TestNode } from './cluster.ts'
-import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
+import { TestCluster } from './cluster.ts'
 import { connectAmqp } from './publishers.ts'
 
 interface StreamInfo {
@@ -43,9 +44,8 @@ async function askerAt(node: TestNode): Promise<(stream: string) => Promise<Stre
     )
 }
 
-test.runIf(process.env['CLUSTER_MACHINES'])(
+test.runIf(hasMachines)(
   'a node takes over although the disk under the leader of a stream has stalled',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
   async () => {
     const [cluster, life] = [new TestCluster(), new AbortController()]
     onTestFinished(async () => {
@@ -57,7 +57,7 @@ test.runIf(process.env['CLUSTER_MACHINES'])(
       }
       await cluster.remove()
     })
-    await cluster.plan()
+    await cluster.plan({ hasDefaultTimeouts: true })
     for (const node of cluster.nodes) mountStreams(node)
     await cluster.start()
     const [leader, ...followers] = await cluster.healthy()

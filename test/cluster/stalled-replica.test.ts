@@ -1,20 +1,20 @@
 // A node whose replica does not advance cannot serve readers of streams, and has to say so.
 
 import { expect, onTestFinished, test } from 'vitest'
+import { isNightly } from '../support/nightly.ts'
 import { Command, StreamPeer, text, u8, u16, u32 } from '../support/stream-peer.ts'
-import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
+import { TestCluster } from './cluster.ts'
 import { connectAmqp } from './publishers.ts'
 
-test.runIf(process.env['CLUSTER_LONG'])(
+test.runIf(isNightly)(
   'readers of the stream protocol are closed, other clients go on, and all can be read afterwards',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
   async () => {
     const [cluster, life] = [new TestCluster(), new AbortController()]
     onTestFinished(() => {
       life.abort()
       return cluster.remove()
     })
-    await cluster.plan({ settings: ['cluster.failure_timeout=5s'] })
+    await cluster.plan()
     await cluster.start()
     const [, follower] = await cluster.healthy()
     const channel = await (await connectAmqp(follower.url, life)).createConfirmChannel()

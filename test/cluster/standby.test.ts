@@ -8,18 +8,18 @@ import mqtt from 'mqtt'
 import { expect, onTestFinished, test } from 'vitest'
 import { makeCertificates } from '../support/certificates.ts'
 import { announcedPorts } from '../support/listeners.ts'
+import { isNightly } from '../support/nightly.ts'
+import { hasNatsServer } from '../support/tools.ts'
 import type { TestNode } from './cluster.ts'
-import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { connectAmqp } from './publishers.ts'
-
-const isLongForm = process.env['CLUSTER_LONG'] !== undefined
 
 async function startWithTwoShards(leaders = 1): Promise<TestCluster> {
   const cluster = new TestCluster()
   onTestFinished(() => cluster.remove())
   await cluster.plan({
-    settings: [...busyMachineSettings, `cluster.leaders=${leaders}`, `shards=${2 * leaders}`],
+    settings: [`cluster.leaders=${leaders}`, `shards=${2 * leaders}`],
   })
   await cluster.start()
   return cluster
@@ -48,9 +48,8 @@ async function httpsFingerprint({ output }: TestNode): Promise<string> {
   return socket.getPeerCertificate().fingerprint256
 }
 
-test.runIf(isLongForm && hasNatsServer()).each(['SIGKILL', 'SIGTERM'] as const)(
+test.runIf(isNightly).each(['SIGKILL', 'SIGTERM'] as const)(
   'after a %s of the leader, a standby has the definitions, certificate and deadlines of now',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
   async (signal) => {
     const cluster = new TestCluster()
     const [certificates, renewed] = [makeCertificates('guest'), makeCertificates('guest')]
@@ -70,7 +69,6 @@ test.runIf(isLongForm && hasNatsServer()).each(['SIGKILL', 'SIGTERM'] as const)(
     await cluster.plan({
       settings: [
         'cluster.leaders=1',
-        'cluster.failure_timeout=5s',
         `load_definitions=${definitions}`,
         'management.ssl.local=127.0.0.1:0',
         `ssl_options.certfile=${certificates.serverCertFile}`,
@@ -115,9 +113,8 @@ const takeovers = [
   ['SIGTERM', "the queues' leader", 3],
 ] as const
 
-test.runIf(hasNatsServer()).each(isLongForm ? takeovers : takeovers.slice(0, 1))(
+test.runIf(hasNatsServer()).each(isNightly ? takeovers : takeovers.slice(0, 1))(
   'after a %s of %s, a standby has what was declared and retained before and while it waited (%i leaders)',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
   async (signal, victim, leaders) => {
     const cluster = await startWithTwoShards(leaders)
     const [first, node, home] = await cluster.healthy()
@@ -180,9 +177,8 @@ test.runIf(hasNatsServer()).each(isLongForm ? takeovers : takeovers.slice(0, 1))
   },
 )
 
-test.runIf(isLongForm && hasNatsServer())(
+test.runIf(isNightly)(
   'each leader exports what the last one has exported, although the logs were compacted while it waited',
-  { timeout: 5 * CLUSTER_PATIENCE_MS },
   async () => {
     const cluster = await startWithTwoShards()
     for (let round = 0; round < 4; round++) {

@@ -2,15 +2,15 @@
 
 import { once } from 'node:events'
 import type { ConfirmChannel } from 'amqplib'
+import type { Delivery } from 'rhea'
 import { expect, onTestFinished, test } from 'vitest'
 import { sessionQueue } from '../../gateways/mqtt/mapping/topic.ts'
 import { consume } from '../support/clients.ts'
+import { isNightly } from '../support/nightly.ts'
 import type { TestNode } from './cluster.ts'
-import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { connectAmqp, connectAmqp10, connectMqtt } from './publishers.ts'
-
-const isLongForm = process.env['CLUSTER_LONG'] !== undefined
 
 /** Lets delayed messages, dead letters and a shovel feed the exchange for some seconds. Returns the bodies. */
 async function feed(node: TestNode, channel: ConfirmChannel): Promise<string[]> {
@@ -40,13 +40,12 @@ async function feed(node: TestNode, channel: ConfirmChannel): Promise<string[]> 
   )
 }
 
-test.runIf(isLongForm && hasNatsServer()).each(['SIGSTOP', 'SIGTERM'] as const)(
+test.runIf(isNightly).each(['SIGSTOP', 'SIGTERM'] as const)(
   'consumers keep their queues and get their delayed messages after a %s of the leader',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
   async (signal) => {
     const cluster = new TestCluster()
     onTestFinished(() => cluster.remove())
-    await cluster.plan({ settings: ['shards=3', 'cluster.leaders=1'] })
+    await cluster.plan({ hasDefaultTimeouts: true, settings: ['shards=3', 'cluster.leaders=1'] })
     await cluster.start()
     const [leader, node, other] = await cluster.healthy()
     const channel = await (await connectAmqp(node.url, lifeOfTest())).createConfirmChannel()
@@ -96,13 +95,60 @@ test.runIf(isLongForm && hasNatsServer()).each(['SIGSTOP', 'SIGTERM'] as const)(
   },
 )
 
-test.runIf(isLongForm && hasNatsServer()).each(['leader', 'follower'])(
-  'the other nodes publish the delayed wills of a dead %s and end its sessions, but keep their own clients',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
-  async (role) => {
+test.runIf(isNightly)(
+  'a new leader keeps delivery times, and takes back the deliveries that it has inherited when they are overdue',
+  async () => {
     const cluster = new TestCluster()
     onTestFinished(() => cluster.remove())
     await cluster.plan({ settings: ['cluster.leaders=1'] })
+    await cluster.start()
+    const [leader, node] = await cluster.healthy()
+    const channel = await (await connectAmqp(node.url, lifeOfTest())).createConfirmChannel()
+    await channel.assertQueue('later', { arguments: { 'x-queue-type': 'quorum' } })
+    const times = [3_600_000, ...Array.from({ length: 200 }, (_, i) => i * 40)].map(
+      (ms) => Date.now() + ms,
+    )
+    for (const value of times)
+      channel.sendToQueue('later', Buffer.from(`${value}`), {
+        headers: { 'x-opt-delivery-time': { '!': 'long', value } },
+      })
+    await channel.assertQueue('held', {
+      arguments: { 'x-queue-type': 'quorum', 'x-consumer-timeout': 3000 },
+    })
+    for (const body of 'ab') channel.sendToQueue('held', Buffer.from(body))
+    await channel.waitForConfirms()
+    const lateness = new Map<number, number>()
+    await channel.consume('later', (message) => {
+      if (message === null) return
+      lateness.getOrInsert(Number(message.content), Date.now() - Number(message.content))
+      channel.ack(message)
+    })
+    const receiver = connectAmqp10(node, lifeOfTest()).open_receiver({
+      source: '/queues/held',
+      autoaccept: false,
+    })
+    const deliveries: Delivery[] = []
+    receiver.on('message', ({ delivery }) => deliveries.push(delivery))
+    await cluster.until('both deliveries', () => deliveries.length === 2)
+    deliveries[0]?.accept()
+    await cluster.until('some are due', () => lateness.size > 10)
+    await leader.killMachine()
+
+    await cluster.until('all are due', () => lateness.size === 200)
+    expect(Math.min(...lateness.values())).toBeGreaterThanOrEqual(-2)
+    expect((await channel.purgeQueue('later')).messageCount).toBe(1)
+    await cluster.until('the release', () => deliveries[1]?.remote_state !== undefined)
+    deliveries[1]?.release()
+    await cluster.until('it comes again', () => deliveries.length > 2)
+  },
+)
+
+test.runIf(isNightly).each(['leader', 'follower'])(
+  'the other nodes publish the delayed wills of a dead %s and end its sessions, but keep their own clients',
+  async (role) => {
+    const cluster = new TestCluster()
+    onTestFinished(() => cluster.remove())
+    await cluster.plan({ hasDefaultTimeouts: true, settings: ['cluster.leaders=1'] })
     await cluster.start()
     const [leader, follower, survivor] = await cluster.healthy()
     const dying = role === 'leader' ? leader : follower
@@ -140,10 +186,10 @@ test.runIf(isLongForm && hasNatsServer()).each(['leader', 'follower'])(
       ),
     )
 
-    await expect.poll(() => wills, { timeout: 12_000 }).toEqual(['offline'])
+    await expect.poll(() => wills).toEqual(['offline'])
     const statusOf = async (clientId: string): Promise<number> =>
       (await survivor.api(`/queues/%2F/${sessionQueue(clientId)}`)).status
-    await expect.poll(() => statusOf('stranded'), { timeout: 30_000 }).toBe(404)
+    await expect.poll(() => statusOf('stranded')).toBe(404)
     expect([watcher.connected, await statusOf('watcher')]).toEqual([true, 200])
   },
 )

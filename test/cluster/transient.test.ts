@@ -4,8 +4,9 @@ import type { Options } from 'amqplib'
 import { expect, onTestFinished, test } from 'vitest'
 import { consume } from '../support/clients.ts'
 import { runWarren } from '../support/run-warren.ts'
+import { hasNatsServer } from '../support/tools.ts'
 import type { TestNode } from './cluster.ts'
-import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { TestCluster } from './cluster.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
 import { openChannel } from './open-channel.ts'
 
@@ -77,13 +78,12 @@ async function fill(node: TestNode, round: string) {
 
 test.runIf(hasNatsServer())(
   'confirmed transient messages outlive each way in which the leader changes, and a restart of all nodes',
-  { timeout: 5 * CLUSTER_PATIENCE_MS },
   async () => {
     const cluster = new TestCluster()
     showLogsOnFailure(cluster)
     onTestFinished(() => cluster.remove())
     await cluster.plan({
-      settings: [...busyMachineSettings, 'shards=2', 'queue_memory_budget=64KiB'],
+      settings: ['shards=2', 'queue_memory_budget=64KiB'],
     })
     await cluster.start()
     // A command is refused at a moment when the other nodes lag.

@@ -2,13 +2,13 @@
 
 import type { Channel } from 'amqplib'
 import { expect, onTestFinished, test } from 'vitest'
+import { isNightly } from '../support/nightly.ts'
 import type { TestNode } from './cluster.ts'
-import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { openChannel } from './open-channel.ts'
 import { connectMqtt } from './publishers.ts'
 
-const isLongForm = process.env['CLUSTER_LONG'] !== undefined
 const directReplyTo = 'amq.rabbitmq.reply-to'
 
 interface Flow {
@@ -60,7 +60,7 @@ async function mqttOfQos0(from: TestNode, to: TestNode): Promise<Flow> {
 async function startCluster(): Promise<TestCluster> {
   const cluster = new TestCluster()
   onTestFinished(() => cluster.remove())
-  await cluster.plan({ settings: [...busyMachineSettings, 'shards=3'] })
+  await cluster.plan({ settings: ['shards=3'] })
   await cluster.start()
   return cluster
 }
@@ -78,12 +78,10 @@ async function moveLead(cluster: TestCluster, progress: () => number, step: numb
   }
 }
 
-const longTest = test.runIf(isLongForm && hasNatsServer())
-const options = { timeout: 3 * CLUSTER_PATIENCE_MS }
+const longTest = test.runIf(isNightly)
 
 longTest(
   'consumers without acknowledgements get all messages although the lead is moved',
-  options,
   async () => {
     const cluster = await startCluster()
     const [, from, to] = await cluster.healthy()
@@ -107,13 +105,12 @@ longTest(
       Object.entries(flows).flatMap(([name, { missing }]) =>
         missing.size > 0 ? `${name}: ${missing.size} of ${sent}` : [],
       )
-    await expect.poll(lost, { timeout: 10_000 }).toEqual([])
+    await expect.poll(lost).toEqual([])
   },
 )
 
 longTest(
   'a hand-over does not wait for many MQTT subscribers that slow a publisher down',
-  options,
   async () => {
     const cluster = await startCluster()
     const [, from, to] = await cluster.healthy()

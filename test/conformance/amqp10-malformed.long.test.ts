@@ -14,6 +14,7 @@ import {
   frameBytes,
   SASL_HEADER,
 } from '../support/amqp10-peer.ts'
+import { isNightly } from '../support/nightly.ts'
 import { describeBrokers, PROFILES } from '../support/profiles.ts'
 import { eventually } from '../support/wait.ts'
 
@@ -182,7 +183,7 @@ describeBrokers(
 )
 
 /** One of so many combinations is tried: 1 tries all (1300 connections). */
-const share: number = Number(process.env['WARREN_MALFORMED_SHARE'] ?? 3)
+const share: number = isNightly ? 1 : 3
 
 /** Connections at a time. */
 const batch = 40

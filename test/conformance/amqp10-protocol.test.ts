@@ -14,7 +14,7 @@ import {
   SASL_HEADER,
 } from '../support/amqp10-peer.ts'
 import { describeBrokers, PROFILES } from '../support/profiles.ts'
-import { eventually, pause } from '../support/wait.ts'
+import { eventually } from '../support/wait.ts'
 
 const accepted: Described = {
   type: 'described',
@@ -68,7 +68,7 @@ describeBrokers('AMQP 1.0', (use) => {
         maxFrameSize: 131072,
         channelMax: 9,
         idleTimeOut: 30000,
-        offeredCapabilities: ['LINK_PAIR_V1_0', 'ANONYMOUS-RELAY'],
+        offeredCapabilities: ['LINK_PAIR_V1_0', 'ANONYMOUS-RELAY', 'DELAYED_DELIVERY'],
       })
       const names = performative.properties?.map(([key]) => key.value)
       expect(names).toEqual(expect.arrayContaining(['product', 'version', 'platform', 'node']))
@@ -101,8 +101,8 @@ describeBrokers('AMQP 1.0', (use) => {
       const { performative } = await peer.expect('open')
       const reason = "AMQP 1.0 connection failed: virtual host 'none' does not exist"
       const version = performative.properties?.find(([key]) => key.value === 'version')
-      expect(version?.[1].value).toBe(`4.2.1 (${reason})`)
-      await pause(50)
+      expect(version?.[1].value).toBe(`4.4.2 (${reason})`)
+      await use().roundTrip()
       expect(peer.frames).toEqual([])
       peer.send(0, 'begin', { nextOutgoingId: 0, incomingWindow: 1, outgoingWindow: 1 })
       const closed = await peer.expect('close')
@@ -263,11 +263,17 @@ describeBrokers('AMQP 1.0', (use) => {
     })
   })
 
-  it('a receiver that would settle second is told that it settles first', async () => {
+  it('a receiver that would settle second may, and its outcomes are settled by the broker', async () => {
     const { peer, address } = await withQueue()
-    const reply = await peer.attachReceiver(1, address, 0, { rcvSettleMode: 1 })
-    expect(reply.rcvSettleMode).toBe(0)
-    expect(reply.source).toBeDefined()
+    await peer.attachSender(0, address)
+    await publish(peer, 0, 0, 'one')
+    expect((await peer.attachReceiver(1, address, 1, { rcvSettleMode: 1 })).rcvSettleMode).toBe(1)
+    await peer.expect('transfer')
+    peer.send(0, 'disposition', { role: true, first: 0, settled: false, state: accepted })
+    const { performative } = await peer.expect('disposition')
+    expect(performative).toMatchObject({ role: false, first: 0, settled: true })
+    const presettled = { sndSettleMode: 1, rcvSettleMode: 1 }
+    expect(await peer.attachReceiver(2, address, 0, presettled)).toMatchObject(presettled)
     peer.destroy()
   })
 
@@ -386,6 +392,19 @@ describeBrokers('AMQP 1.0', (use) => {
       expect(condition(1)).toBe('amqp:precondition-failed')
       expect(condition(2)).toBe('amqp:precondition-failed')
       expect(states.get(3)?.descriptor.value, queue).toBe(0x24)
+      peer.destroy()
+    })
+
+    it('detaches a link whose queue has gone', async () => {
+      const { peer, queue, address } = await withQueue()
+      await peer.attachSender(0, address)
+      await publish(peer, 0, 0, 'x')
+      await (await use().channel()).deleteQueue(queue)
+      peer.transfer(0, 1, dataMessage('x'))
+      const { performative } = await peer.expect('detach')
+      expect(performative.error?.condition).toBe('amqp:resource-deleted')
+      await peer.attachSender(1, '/exchanges/amq.direct')
+      expect(peer.frames.map((each) => each.performative.kind)).not.toContain('disposition')
       peer.destroy()
     })
 
@@ -534,6 +553,11 @@ describeBrokers('AMQP 1.0', (use) => {
       const queue = decodeURIComponent(address.slice('/queues/'.length))
       channel.publish('', queue, Buffer.from('answer'))
       expect(bodyOf((await peer.expect('transfer')).payload)).toBe('answer')
+      await peer.manage()
+      expect((await peer.request('GET', address)).status).toBe('200')
+      peer.send(0, 'detach', { handle: 0, closed: true })
+      await peer.expect('detach')
+      expect((await peer.request('GET', address)).status).toBe('404')
       peer.destroy()
     })
   })

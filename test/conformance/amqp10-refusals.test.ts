@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { Composite } from '../../gateways/amqp10/codec/spec.ts'
 import type { AmqpValue } from '../../shared/amqp10/value.ts'
 import { bool, stringMap, utf8 } from '../../shared/amqp10/value.ts'
-import { Amqp10Peer } from '../support/amqp10-peer.ts'
+import { Amqp10Peer, soleOpen } from '../support/amqp10-peer.ts'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 
@@ -22,7 +22,7 @@ beforeAll(async () => {
   await broker.must({ op: 'addUser', name: 'stranger', password: 'stranger', tags: [] })
   const none = { configure: '^$', write: '^$', read: '^$' }
   await broker.must({ op: 'setPermissions', user: 'stranger', vhost: '/', ...none })
-}, 30_000)
+})
 afterEach(() => {
   for (const peer of peers.splice(0)) peer.destroy()
 })
@@ -39,6 +39,17 @@ async function begin(user = 'guest', vhost = '/'): Promise<Amqp10Peer> {
 function errorOf({ error }: Composite<'end'> | Composite<'detach'>): string {
   return `${error?.condition} ${error?.description}`
 }
+
+test('a sole connection is safe from other users, and counts only in its vhost', async () => {
+  const open = soleOpen('mine', 1)
+  const first = await Amqp10Peer.open(broker, { open })
+  const stranger = await Amqp10Peer.open(broker, { user: 'stranger', password: 'stranger', open })
+  const elsewhere = await Amqp10Peer.open(broker, { open: { ...open, hostname: 'vhost:small' } })
+  peers.push(first, stranger, elsewhere)
+  expect((await stranger.expect('close')).performative.error?.condition).toBe('amqp:invalid-field')
+  await first.begin()
+  await elsewhere.begin()
+})
 
 test.each(['classic', 'quorum'])(
   'an address of version 1 takes a durable %s queue as it is',

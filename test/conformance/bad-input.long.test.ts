@@ -17,6 +17,7 @@ import {
 import { describeExtremes, describeGateway, itOnWarren } from '../support/profiles.ts'
 import type { RawClient } from '../support/raw-client.ts'
 import { numberOf, textOf } from '../support/raw-client.ts'
+import { PATIENCE_MS } from '../support/wait.ts'
 
 const PUBLISH = encodeMethod(1, 'basic.publish', { routingKey: 'nobody' })
 const DECLARE = encodeMethod(1, 'queue.declare', { exclusive: true })
@@ -144,7 +145,6 @@ describeExtremes('bad input', (use) => {
     ['connection.close on a channel', method(1, 'connection.close')],
     ['queue.declare-ok', method(1, 'queue.declare-ok')],
     ['basic.consume-ok', method(1, 'basic.consume-ok')],
-    ['basic.cancel-ok', method(1, 'basic.cancel-ok')],
     ['channel.flow-ok', method(1, 'channel.flow-ok')],
     ['channel.close-ok without a close', method(1, 'channel.close-ok')],
   ])('answers %s with 503', async (_title, bytes) => {
@@ -206,7 +206,7 @@ describeExtremes('bad input', (use) => {
     const ends = [withFrameEnd(DECLARE, 1), Buffer.alloc(64)].map(async (bytes) => {
       const raw = await use().raw()
       raw.write(bytes)
-      await raw.waitForEnd(8000)
+      await raw.waitForEnd()
     })
     await Promise.all(ends)
   })
@@ -251,7 +251,7 @@ describeExtremes('bad input', (use) => {
       await raw.expect(0, 'connection.start')
       step(raw)
       for (;;) {
-        const answer = await raw.poll(0, 8000)
+        const answer = await raw.poll(0, PATIENCE_MS)
         if (answer === undefined || answer.name === 'connection.close') break
         expect(answer.name, title).toBe('connection.tune')
       }

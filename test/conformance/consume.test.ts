@@ -200,6 +200,12 @@ describeBrokers('consume', (use) => {
     expect(await channel.cancel('nobody')).toEqual({ consumerTag: 'nobody' })
   })
 
+  it('takes a cancel-ok from the client', async () => {
+    const raw = await use().raw()
+    raw.send(1, 'basic.cancel-ok', { consumerTag: 'ended' })
+    expect(await raw.call(1, 'basic.qos')).toMatchObject({ name: 'basic.qos-ok' })
+  })
+
   it('cancels without an answer with nowait', async () => {
     const raw = await use().raw()
     const queue = textOf(await raw.call(1, 'queue.declare', { exclusive: true }), 'queue')

@@ -5,7 +5,7 @@ import type { Channel, GetMessage } from 'amqplib'
 import { expect, it } from 'vitest'
 import { channelError, consume, drain, getOne, send } from '../support/clients.ts'
 import { describeBrokers } from '../support/profiles.ts'
-import { eventually, pause } from '../support/wait.ts'
+import { eventually } from '../support/wait.ts'
 
 type DeathTable = Record<string, unknown>
 
@@ -179,10 +179,12 @@ describeBrokers('dead-lettering', (use) => {
     await channel.assertQueue(queue, { arguments: { 'x-dead-letter-exchange': exchange } })
     send(channel, queue, 'lost', 'lost too', 'kept')
     channel.reject(await waitForUnacked(channel, queue), false)
-    await pause(50)
+    await channel.checkQueue(queue)
+    await use().roundTrip()
     await channel.assertExchange(exchange, 'fanout')
     channel.reject(await waitForUnacked(channel, queue), false)
-    await pause(50)
+    await channel.checkQueue(queue)
+    await use().roundTrip()
     await channel.assertQueue(dead)
     await channel.bindQueue(dead, exchange, '')
     channel.reject(await waitForUnacked(channel, queue), false)

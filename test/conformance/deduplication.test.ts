@@ -8,11 +8,12 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients, channelError, drain, getOne } from '../support/clients.ts'
+import { profilesToRun } from '../support/profiles.ts'
 import { eventually } from '../support/wait.ts'
 
 const header = 'x-deduplication-header'
 
-describe.each([1, 3])('deduplication with %i shards', (shards) => {
+describe.each(profilesToRun([1, 3]))('deduplication [%i shards]', (shards) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'warren-dedup-'))
   let broker: Broker
   let clients: Clients

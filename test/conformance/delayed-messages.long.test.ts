@@ -8,11 +8,12 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients, channelError, consume } from '../support/clients.ts'
+import { profilesToRun } from '../support/profiles.ts'
 import { eventually } from '../support/wait.ts'
 
 const delayed = 'x-delayed-message'
 
-describe.each([1, 3])('delayed messages with %i shards', (shards) => {
+describe.each(profilesToRun([1, 3]))('delayed messages [%i shards]', (shards) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'warren-delayed-'))
   let broker: Broker
   let clients: Clients
@@ -232,10 +233,9 @@ describe.each([1, 3])('delayed messages with %i shards', (shards) => {
       const deliver = { op: 'deliverDelayed', vhost: '/', exchange: 'many' } as const
       const some = items.filter((_, i) => i % 20 === 0)
       await Promise.all(some.map(({ id }) => broker.admin({ ...deliver, id })))
-      await eventually('those that were asked for', () => seen.size >= count / 20, 20_000)
+      await eventually('those that were asked for', () => seen.size >= count / 20)
       expect(seen).toEqual(new Set(numbers.filter((_, i) => i % 20 === 0)))
       expect(await held('many')).toBe(count - count / 20)
     },
-    60_000,
   )
 })

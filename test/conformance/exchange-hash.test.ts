@@ -125,6 +125,17 @@ describeCore('spreading exchanges', (use) => {
     for (const list of lists) expect(list.length).toBeGreaterThan(0)
   })
 
+  it('gives a queue of a modulus-hash exchange a share for each of its bindings', async () => {
+    const channel = await use().confirmChannel()
+    const { exchange, queues } = await spread(channel, 'x-modulus-hash', ['a', 'a'])
+    for (const key of 'bcde') await channel.bindQueue(queues[1] ?? '', exchange, key)
+    for (let key = 0; key < 300; key += 1) channel.publish(exchange, `k${key}`, Buffer.from('m'))
+    await channel.waitForConfirms()
+    const [light = [], heavy = []] = await drainAll(channel, queues)
+    expect(light.length).toBeGreaterThan(0)
+    expect(heavy.length).toBeGreaterThan(light.length * 3)
+  })
+
   it.each(['x-random', 'x-local-random'])('sends each message to one queue of %s', async (type) => {
     const channel = await use().confirmChannel()
     const { exchange, queues } = await spread(channel, type, ['', '', ''])

@@ -9,9 +9,9 @@ import { connect } from 'amqplib'
 import { connectAsync } from 'mqtt'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { writeSelfSigned } from '../../core/cli/self-signed.ts'
-import { loadConfig } from '../../core/config/load.ts'
-import { usersWithGuestPassword } from '../../core/doctor/logins.ts'
-import { pipelinedRequestsMax } from '../../gateways/host/http-pipelining.ts'
+import { loadConfig } from '../../core/node/config/load.ts'
+import { usersWithGuestPassword } from '../../core/node/doctor/logins.ts'
+import { pipelinedRequestsMax } from '../../gateways/host/http/http-pipelining.ts'
 import { Amqp10Peer } from '../support/amqp10-peer.ts'
 import type { Broker } from '../support/broker.ts'
 import { externalBroker, printed, startWarren } from '../support/broker.ts'
@@ -80,9 +80,7 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
       .slice(0, -1)
       .map((line) => JSON.parse(line))
   const audited = (entry: object) =>
-    expect
-      .poll(entries, { timeout: 30_000 })
-      .toContainEqual(expect.objectContaining({ address: '127.0.0.1', ...entry }))
+    expect.poll(entries).toContainEqual(expect.objectContaining({ address: '127.0.0.1', ...entry }))
   const amqp = (username: string, password = username) =>
     connect({ hostname: broker.host, port: broker.port, username, password })
   const mqtt = (username: string, password = username) =>

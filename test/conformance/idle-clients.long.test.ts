@@ -1,13 +1,14 @@
-// Crowds of connections that say nothing. WARREN_IDLE_CONNECTIONS=10000 makes the crowd larger.
+// Crowds of connections that say nothing.
 
 import { expect, it } from 'vitest'
 import type { Clients } from '../support/clients.ts'
+import { isNightly } from '../support/nightly.ts'
 import { canInspectProcesses, residentBytes } from '../support/process-tree.ts'
 import { describeBrokers, GATEWAY_PROFILES } from '../support/profiles.ts'
 import { RawClient } from '../support/raw-client.ts'
-import { eventually, within } from '../support/wait.ts'
+import { within } from '../support/wait.ts'
 
-const CROWD = Number(process.env['WARREN_IDLE_CONNECTIONS'] ?? 1000)
+const CROWD = isNightly ? 10_000 : 1000
 const AT_ONCE = 100
 const MIB = 1024 * 1024
 
@@ -42,7 +43,7 @@ function crowds(use: () => Clients): void {
       for (const raw of silent) raw.destroy()
     }
     await use().roundTrip()
-  }, 60_000)
+  })
 
   it('serves others while many stop in the middle of the handshake', async () => {
     const { port, host } = use().broker
@@ -80,7 +81,7 @@ describeBrokers(
       const ends = stages.map(async ([title, act]) => {
         const raw = await use().socket()
         act(raw)
-        await within(title, raw.waitForEnd(), 5000)
+        await within(title, raw.waitForEnd())
       })
       await Promise.all(ends)
       expect(Date.now() - started).toBeGreaterThan(700)
@@ -88,8 +89,7 @@ describeBrokers(
 
     it('lets a connection that is open live on', async () => {
       const raw = await use().raw()
-      const started = Date.now()
-      await eventually('the timeout has passed', () => Date.now() - started > 1500)
+      await use().outlast(1500)
       expect((await raw.call(1, 'queue.declare', { exclusive: true })).name).toBe(
         'queue.declare-ok',
       )

@@ -3,7 +3,6 @@
 import { expect, it } from 'vitest'
 import { HttpApi } from '../support/http-api.ts'
 import { describeBrokers, GATEWAY_PROFILES } from '../support/profiles.ts'
-import { pause } from '../support/wait.ts'
 
 describeBrokers(
   'memory alarm',
@@ -41,7 +40,6 @@ describeBrokers(
       const channel = await use().channel(connection)
       const { queue } = await channel.assertQueue('', { exclusive: true })
       await channel.consume(queue, () => {})
-      await pause(100)
       expect((await channel.checkQueue(queue)).consumerCount).toBe(1)
       expect(blocked).toBe(false)
     })

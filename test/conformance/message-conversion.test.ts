@@ -17,6 +17,7 @@ import {
 import type { FieldValue, Properties } from '../support/amqp-wire.ts'
 import { TypedValue } from '../support/amqp-wire.ts'
 import { Amqp10Peer, dataMessage, section } from '../support/amqp10-peer.ts'
+import { externalBroker } from '../support/broker.ts'
 import type { MessageText } from '../support/message-text.ts'
 import { textOf10, textOf091 } from '../support/message-text.ts'
 import { MqttClients } from '../support/mqtt-clients.ts'
@@ -204,6 +205,10 @@ describeBrokers(
         'group-id': 'utf8 app',
         'property plain': 'utf8 v',
         'property timestamp_in_ms': 'long 5',
+        // RabbitMQ has this only if the header is that of its interceptor.
+        ...(externalBroker() === undefined && {
+          'annotation x-opt-rabbitmq-received-time': 'timestamp 5',
+        }),
         ...body,
       }
       expect(found['classic by 1.0']).toEqual(in10)

@@ -4,7 +4,7 @@ import type { Channel, ConsumeMessage } from 'amqplib'
 import { expect, it } from 'vitest'
 import { getOne } from '../support/clients.ts'
 import { describeBrokers, PROFILES } from '../support/profiles.ts'
-import { eventually, pause } from '../support/wait.ts'
+import { eventually } from '../support/wait.ts'
 
 describeBrokers(
   'message groups',
@@ -51,7 +51,7 @@ describeBrokers(
       channel.sendToQueue(queue, Buffer.from('none'))
       const [one, two] = [await consumer(queue, 1), await consumer(queue, 2)]
       await eventually('what can go is delivered', () => one.held.length + two.held.length === 3)
-      await pause(50)
+      for (const each of [one, two]) await each.channel.checkQueue(queue)
       expect([...one.bodies(), ...two.bodies()].sort()).toEqual(['a0', 'b0', 'none'])
       expect((await channel.checkQueue(queue)).messageCount).toBe(2)
       const owner = [one, two].find(({ held }) =>
@@ -71,7 +71,7 @@ describeBrokers(
       for (let i = 0; i < 6; i++) publish(channel, queue, 'a', `a${i}`)
       await eventually('some are delivered', () => first.held.length === 3)
       const second = await consumer(queue, 10)
-      await pause(50)
+      await second.channel.checkQueue(queue)
       expect(second.held).toEqual([])
       await first.channel.close()
       await eventually('all come to the other', () => second.held.length === 6)
@@ -108,7 +108,7 @@ describeBrokers(
         const key = `k${(i * 7 + (i >> 3)) % keys}`
         publish(channel, queue, key, `${key} ${i}`)
       }
-      await eventually('all are done', () => seen === count, 20_000)
+      await eventually('all are done', () => seen === count)
       expect(faults).toEqual([])
       expect(await getOne(channel, queue)).toBeUndefined()
     })

@@ -36,7 +36,7 @@ describe('by default', () => {
     await broker.must({ op: 'addVhost', name: 'other' })
     const all = { configure: '.*', write: '.*', read: '.*' }
     await broker.must({ op: 'setPermissions', user: 'guest', vhost: 'other', ...all })
-  }, 30_000)
+  })
   afterEach(() => clients.tidy())
   afterAll(() => broker.stop())
 
@@ -486,7 +486,7 @@ describe.each(['internal', 'cache'])('what a user of the backend %s leaves behin
     ]
     broker = await startWarren({ listen: ['mqtt'], admin: true, settings })
     clients = new MqttClients(broker)
-  }, 30_000)
+  })
   afterEach(() => clients.tidy())
   afterAll(() => broker.stop())
 
@@ -591,7 +591,7 @@ describe('with limits', () => {
     broker = await startWarren({ listen: ['mqtt'], admin: true, settings })
     clients = new MqttClients(broker)
     await addUser(broker, 'device', '^out', '^in')
-  }, 30_000)
+  })
   afterEach(() => clients.tidy())
   afterAll(() => broker.stop())
 
@@ -714,7 +714,7 @@ describe('with limits', () => {
       await other.client.subscribeAsync('$SYS/broker/publish/messages/dropped')
       return Number(other.inbox.at(-1)?.payload) > 0
     }
-    await eventually('messages are dropped', dropped, 20_000)
+    await eventually('messages are dropped', dropped)
     slow.resume()
     slow.send({ cmd: 'pingreq' })
     await slow.packet('pingresp')
@@ -756,7 +756,7 @@ describe('over TLS, strictly', () => {
     }
     const value = { device: 'fleet' }
     await broker.must({ op: 'setGlobalParameter', name: 'mqtt_default_vhosts', value })
-  }, 30_000)
+  })
   afterEach(() => clients.tidy())
   afterAll(async () => {
     await broker.stop()

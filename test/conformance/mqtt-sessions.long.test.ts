@@ -19,9 +19,10 @@ import {
   mqttProfiles,
   name,
 } from '../support/mqtt-clients.ts'
+import { profilesToRun } from '../support/profiles.ts'
 import { eventually } from '../support/wait.ts'
 
-describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => {
+describe.each(profilesToRun(mqttProfiles))('MQTT sessions [$title]', ({ settings, shards }) => {
   let broker: Broker
   let clients: MqttClients
   beforeAll(async () => {
@@ -491,7 +492,7 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
     }
     expect(await hasQueue()).toBe(true)
     await second.client.endAsync()
-    await expect.poll(hasQueue, { timeout: 10_000 }).toBe(false)
+    await expect.poll(hasQueue).toBe(false)
     expect((await clients.connect(lasting)).connack.sessionPresent).toBe(false)
   })
 

@@ -4,10 +4,12 @@ import { connect as amqpConnect } from 'amqplib'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
+import { Clients } from '../support/clients.ts'
 import { connectPacket, MqttClients, mqttProfiles, name } from '../support/mqtt-clients.ts'
+import { profilesToRun } from '../support/profiles.ts'
 import { eventually } from '../support/wait.ts'
 
-describe.each(mqttProfiles)('MQTT [$title]', ({ settings, shards }) => {
+describe.each(profilesToRun(mqttProfiles))('MQTT [$title]', ({ settings, shards }) => {
   let broker: Broker
   let clients: MqttClients
   beforeAll(async () => {
@@ -277,7 +279,9 @@ describe.each(mqttProfiles)('MQTT [$title]', ({ settings, shards }) => {
       const properties = { messageExpiryInterval: 1 }
       await other.client.publishAsync(topic, 'short', { qos: 1, properties })
       await other.client.publishAsync(topic, 'long', { qos: 1 })
-      await new Promise((resolve) => setTimeout(resolve, 1100))
+      const witness = new Clients(broker)
+      await witness.outlast(1100)
+      await witness.tidy()
       const second = await clients.connect(options)
       expect(await second.got(1)).toEqual([`${topic} long 1`])
     })

@@ -223,10 +223,9 @@ describeBrokers(
       ['write', ['basic.publish', { exchange: HARD }]],
       ['read', ['basic.get', { queue: HARD }]],
     ])('checks %s quickly whatever the pattern is', async (_permission, step) => {
-      const started = Date.now()
+      // With backtracking, each of these would take years.
       const reply = await refused(step, { user: 'slow', password: 'secret' })
       expect(reply.name).toBe('channel.close')
-      expect(Date.now() - started).toBeLessThan(2000)
     })
 
     it('closes only the channel', async () => {

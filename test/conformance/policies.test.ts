@@ -7,11 +7,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients, channelError, connectionError, getOne } from '../support/clients.ts'
+import { profilesToRun } from '../support/profiles.ts'
 
-// amqplib does not tell the text; test/core/topology/policies.test.ts has it.
+// amqplib does not tell the text; test/core/model/topology/policies.test.ts has it.
 const refused = 'ConnectionClose'
 
-describe.each([1, 3])('policies and limits with %i shards', (shards) => {
+describe.each(profilesToRun([1, 3]))('policies and limits [%i shards]', (shards) => {
   const dataDir = mkdtempSync(join(tmpdir(), 'warren-policies-'))
   let broker: Broker
   let clients: Clients
@@ -29,6 +30,36 @@ describe.each([1, 3])('policies and limits with %i shards', (shards) => {
     await clients.close()
     await broker.stop()
     rmSync(dataDir, { recursive: true, force: true })
+  })
+
+  test('the delivery limit of a quorum queue follows its policy', async () => {
+    const channel = await clients.confirmChannel()
+    const { queue } = await channel.assertQueue('tried', {
+      arguments: { 'x-queue-type': 'quorum' },
+    })
+    const deliveries = async (): Promise<number> => {
+      channel.sendToQueue(queue, Buffer.from('poison'))
+      await channel.waitForConfirms()
+      for (let count = 0; ; count++) {
+        const got = await getOne(channel, queue)
+        if (got === undefined) return count
+        channel.reject(got, count < 24)
+      }
+    }
+    const policy = { vhost: '/', name: 'limit' }
+    const found: number[] = []
+    for (const limit of [1, 3, -1]) {
+      await broker.must({
+        op: 'setPolicy',
+        ...policy,
+        pattern: '^tried$',
+        definition: { 'delivery-limit': limit },
+      })
+      found.push(await deliveries())
+    }
+    await broker.must({ op: 'clearPolicy', ...policy })
+    expect([...found, await deliveries()]).toEqual([2, 4, 25, 21])
+    await channel.deleteQueue(queue)
   })
 
   test('a policy with an empty pattern applies to every queue', async () => {

@@ -1,4 +1,4 @@
-// Priorities of messages (x-max-priority, the two levels of quorum queues) and of consumers.
+// Priorities of messages (x-max-priority, and those of quorum queues) and of consumers.
 
 import type { Channel } from 'amqplib'
 import { expect, it } from 'vitest'
@@ -72,22 +72,27 @@ describeBrokers(
       expect(await inbox.bodies(4)).toEqual(['first', 'high', 'middle', 'low'])
     })
 
-    it('of a quorum queue are two, of which the higher has two messages for one', async () => {
+    it('of a quorum queue go from 0 to 31, and a message without one has 4', async () => {
       const channel = await use().channel()
       const queue = await declare(channel, { 'x-queue-type': 'quorum' })
-      await publish(channel, queue, {
-        n1: undefined,
-        n2: 4,
-        n3: 1,
-        h1: 5,
-        h2: 9,
-        h3: 200,
-        h4: 6,
-      })
-      const bodies = await drain(channel, queue)
-      expect(bodies.filter((body) => body.startsWith('h'))).toEqual(['h1', 'h2', 'h3', 'h4'])
-      expect(bodies.filter((body) => body.startsWith('n'))).toEqual(['n1', 'n2', 'n3'])
-      expect(bodies.map((body) => body[0]).join('')).toBe('hhnhhnn')
+      const sent = { p0: 0, p1: 1, none: undefined, p3: 3, p5: 5, p4: 4, p9: 9, p6: 6 }
+      await publish(channel, queue, { ...sent, p30: 30, p31: 31, p200: 200 })
+      expect((await drain(channel, queue)).join(' ')).toBe('p31 p200 p30 p9 p6 p5 none p4 p3 p1 p0')
+    })
+
+    it('of a quorum queue come after returned messages, which keep the order of their return', async () => {
+      const channel = await use().channel()
+      const queue = await declare(channel, { 'x-queue-type': 'quorum' })
+      await publish(channel, queue, { plain: undefined })
+      const get = () => eventually('a message', () => getOne(channel, queue))
+      channel.nack(await get())
+      await publish(channel, queue, { p7: 7, p2: 2 })
+      const taken = []
+      for (let i = 0; i < 3; i++) taken.push(await get())
+      expect(taken.map(({ content }) => `${content}`)).toEqual(['plain', 'p7', 'p2'])
+      await publish(channel, queue, { p9: 9, later2: 2 })
+      for (const i of [2, 1, 0]) channel.nack(taken[i] as never)
+      expect(await drain(channel, queue)).toEqual(['p2', 'p7', 'plain', 'p9', 'later2'])
     })
   },
   { profiles: PROFILES.slice(0, 2) },

@@ -8,11 +8,12 @@ import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test 
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients } from '../support/clients.ts'
+import { profilesToRun } from '../support/profiles.ts'
 import { shiftClock } from '../support/shifted-clock.ts'
 import { streams } from '../support/stream-library.ts'
 import { within } from '../support/wait.ts'
 
-describe.each([1, 3])('publish rates with %i shards', (shards) => {
+describe.each(profilesToRun([1, 3]))('publish rates [%i shards]', (shards) => {
   let broker: Broker
   let clients: Clients
 
@@ -80,15 +81,18 @@ describe.each([1, 3])('publish rates with %i shards', (shards) => {
     await broker.admin({ op: 'addUser', name: 'slow', password: 'slow', tags: [] })
     await broker.admin({ op: 'setPermissions', user: 'slow', vhost: '/', ...all })
     await broker.admin({ op: 'setUserLimits', user: 'slow', limits: { 'max-publish-rate': 100 } })
-    const [slow, fast] = await Promise.all([publish(free, 80, 'slow'), publish(free, 80)])
-    expect(slow).toBeGreaterThan(500)
-    expect(fast).toBeLessThan(slow)
-    expect(await ready(free)).toBe(160)
+    const slow = publish(free, 80, 'slow')
+    // At the rate of the other user, these would outlast the test.
+    const fast = await clients.confirmChannel()
+    for (let i = 0; i < 20_000; i++) fast.sendToQueue(free, Buffer.alloc(0))
+    await fast.waitForConfirms()
+    expect(await slow).toBeGreaterThan(500)
+    expect(await ready(free)).toBe(20_080)
     const definition = { 'max-publish-rate': 100 }
     await broker.admin({ op: 'setPolicy', vhost: '/', name: 'p', pattern: `^${free}$`, definition })
     expect(await publish(free, 80)).toBeGreaterThan(500)
     await broker.admin({ op: 'clearPolicy', vhost: '/', name: 'p' })
-    expect(await ready(free)).toBe(240)
+    expect(await ready(free)).toBe(20_160)
   })
 
   /** Calls `send` for rounds of ten messages, each when the one before is confirmed; how long that took. */

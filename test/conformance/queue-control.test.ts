@@ -5,7 +5,7 @@ import { expect, it } from 'vitest'
 import type { CommandName, CommandOf, CommandReplies } from '../../shared/bus/commands.ts'
 import { consume, drain, getOne, send } from '../support/clients.ts'
 import { describeBrokers, PROFILES } from '../support/profiles.ts'
-import { eventually, pause } from '../support/wait.ts'
+import { eventually } from '../support/wait.ts'
 
 const vhost = '/'
 
@@ -37,7 +37,7 @@ describeBrokers(
         paused: true,
         messages: 2,
       })
-      await pause(50)
+      await channel.checkQueue(queue)
       expect(inbox.messages).toHaveLength(1)
       await must({ op: 'resumeQueue', vhost, queue })
       expect(await inbox.bodies(3)).toEqual(['a', 'b', 'c'])

@@ -16,6 +16,28 @@ describeBrokers('queues', (use) => {
     expect(first).toMatchObject({ messageCount: 0, consumerCount: 0 })
   })
 
+  it('begins a generated name with x-name-prefix, of at most 64 bytes', async () => {
+    const channel = await use().channel()
+    const declare = (name: string, prefix: unknown) =>
+      channel.assertQueue(name, { exclusive: true, arguments: { 'x-name-prefix': prefix } })
+    const longest = 'ü'.repeat(32)
+    for (const [prefix, begins] of [
+      ['bill\ning', 'billing'],
+      [longest, longest],
+      ['', 'amq.gen'],
+      [7, 'amq.gen'],
+    ]) {
+      const { queue } = await declare('', prefix)
+      expect(queue.slice(0, -22)).toBe(`${begins}-`)
+    }
+    const name = use().name('named')
+    expect(await declare(name, `${longest}x`)).toMatchObject({ queue: name })
+    expect(await channelError(channel, () => declare('', `${longest}x`))).toMatchObject({
+      code: 406,
+      text: `PRECONDITION_FAILED - Queue name prefix '${longest}x' exceeds the 64-byte limit`,
+    })
+  })
+
   it('counts ready messages and consumers in declare-ok', async () => {
     const channel = await use().confirmChannel()
     const queue = use().name('counted')

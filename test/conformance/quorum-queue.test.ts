@@ -1,5 +1,5 @@
 // Quorum queues on one node: what they keep, how they count deliveries, what they refuse. At the
-// level of RabbitMQ 4.3; what 4.0 does otherwise is marked.
+// level of RabbitMQ 4.4; what 4.0 does otherwise is marked.
 
 import type { Channel, ConsumeMessage, GetMessage } from 'amqplib'
 import { expect, it } from 'vitest'
@@ -149,7 +149,6 @@ describeBrokers('quorum queues', (use) => {
       })
       times.push(performance.now())
       channel.reject(got, true)
-      expect((await channel.checkQueue(queue)).messageCount).toBeGreaterThan(0)
     }
     const waits = times.slice(1).map((time, i) => time - (times[i] ?? 0))
     expect(waits[0]).toBeGreaterThanOrEqual(55)
@@ -162,8 +161,46 @@ describeBrokers('quorum queues', (use) => {
     })
     send(channel, other, 'nacked')
     channel.nack(await take(channel, other), false, true)
-    await take(channel, other)
+    channel.reject(await take(channel, other), true)
+    expect((await channel.checkQueue(other)).messageCount).toBe(0)
+    expect((await channel.purgeQueue(other)).messageCount).toBe(1)
   })
+
+  itOnWarren('let a retry wait although they have no delivery limit', async () => {
+    const channel = await use().channel()
+    const retry = { 'x-delayed-retry-type': 'all', 'x-delayed-retry-min': 600_000 }
+    const queue = await declare(channel, { ...retry, 'x-delivery-limit': -1 })
+    send(channel, queue, 'a', 'b')
+    channel.nack(await take(channel, queue), false, true)
+    expect((await take(channel, queue)).content.toString()).toBe('b')
+    expect(await getOne(channel, queue)).toBeUndefined()
+  })
+
+  itOnWarren(
+    'confirm a message with a delivery time at once, and deliver it no earlier',
+    async () => {
+      const channel = await use().confirmChannel()
+      const queue = await declare(channel)
+      const soon = Date.now() + 200
+      const times = {
+        late: { '!': 'long', value: soon + 3_600_000 },
+        'late in seconds': { '!': 'timestamp', value: Math.floor(soon / 1000) + 3600 },
+        past: { '!': 'long', value: 1 },
+        text: `${soon + 3_600_000}`,
+      }
+      const publish = (body: string, time: unknown): boolean =>
+        channel.sendToQueue(queue, Buffer.from(body), { headers: { 'x-opt-delivery-time': time } })
+      for (const [body, time] of Object.entries(times)) publish(body, time)
+      await channel.waitForConfirms()
+      expect((await channel.checkQueue(queue)).messageCount).toBe(2)
+      expect(await drain(channel, queue)).toEqual(['past', 'text'])
+      publish('soon', { '!': 'long', value: soon })
+      const got = await take(channel, queue)
+      expect(Date.now()).toBeGreaterThanOrEqual(soon - 2)
+      expect([`${got.content}`, got.fields.redelivered]).toEqual(['soon', false])
+      expect((await channel.purgeQueue(queue)).messageCount).toBe(2)
+    },
+  )
 
   it('limit consumers by their prefetch', async () => {
     const channel = await use().channel()

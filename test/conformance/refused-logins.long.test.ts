@@ -140,7 +140,7 @@ describe('a login is refused', () => {
     const all = { configure: '.*', write: '.*', read: '.*' }
     await broker.must({ op: 'setPermissions', user: 'guest', vhost: 'full', ...all })
     await broker.must({ op: 'setVhostLimits', vhost: 'full', limits: { 'max-connections': 0 } })
-  }, 30_000)
+  })
   afterAll(() => broker.stop())
 
   // Many refusals are delayed by three seconds, so the tests wait for them together.

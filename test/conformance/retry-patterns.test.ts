@@ -7,7 +7,7 @@ import { expect, it } from 'vitest'
 import { consume, drain, getOne, send } from '../support/clients.ts'
 import { describeBrokers, PROFILES } from '../support/profiles.ts'
 import { runProgram } from '../support/program.ts'
-import { eventually, pause } from '../support/wait.ts'
+import { eventually } from '../support/wait.ts'
 
 describeBrokers(
   'the pattern of',
@@ -77,7 +77,7 @@ describeBrokers(
         'all have died three times',
         async () => (await count(channel, witness)) >= 300,
       )
-      await pause(30)
+      await use().roundTrip()
       const counts = await Promise.all([...queues, witness].map((queue) => count(channel, queue)))
       expect(counts).toEqual([0, 0, 0, 300])
     })
@@ -122,7 +122,7 @@ describeBrokers(
       send(channel, queue, 'a', 'b', 'c', 'd')
       for (let i = 0; i < 4; i++) channel.reject(await take(channel, queue), false)
       await eventually('it is full', async () => (await count(channel, dead)) === 2)
-      await pause(50)
+      await use().outlast(50)
       expect(await count(channel, dead)).toBe(2)
       const got = [...(await drain(channel, dead))]
       await eventually('the others follow', async () => {
@@ -157,7 +157,7 @@ describeBrokers(
         const expiration = reason === 'expired' ? { expiration: '1' } : {}
         channel.sendToQueue(queue, Buffer.from('late'), expiration)
         if (reason === 'rejected') channel.reject(await take(channel, queue), false)
-        await pause(50)
+        await use().outlast(50)
         expect((await take(channel, dead)).content.toString()).toBe('in the way')
         expect((await take(channel, dead)).content.toString()).toBe('late')
       })

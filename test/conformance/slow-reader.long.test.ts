@@ -40,25 +40,21 @@ function slowReaders(use: () => Clients): void {
   }
 
   // RabbitMQ buffers returns and no-ack deliveries for a client without a bound.
-  itOnWarren(
-    'is not read any more when its returned messages pile up',
-    async () => {
-      const raw = await use().raw()
-      raw.socket.pause()
-      const bytes = Buffer.concat(
-        Array.from({ length: 32 }, () =>
-          encodePublish(1, { routingKey: 'nobody', mandatory: true }, Buffer.alloc(64 * 1024)),
-        ),
-      )
-      await expectBoundedGrowth(async () => {
-        expect(await pushUntilBlocked(raw, bytes, ENOUGH_TO_BLOCK)).toBeLessThan(ENOUGH_TO_BLOCK)
-        await use().roundTrip()
-      })
-      raw.destroy()
+  itOnWarren('is not read any more when its returned messages pile up', async () => {
+    const raw = await use().raw()
+    raw.socket.pause()
+    const bytes = Buffer.concat(
+      Array.from({ length: 32 }, () =>
+        encodePublish(1, { routingKey: 'nobody', mandatory: true }, Buffer.alloc(64 * 1024)),
+      ),
+    )
+    await expectBoundedGrowth(async () => {
+      expect(await pushUntilBlocked(raw, bytes, ENOUGH_TO_BLOCK)).toBeLessThan(ENOUGH_TO_BLOCK)
       await use().roundTrip()
-    },
-    60_000,
-  )
+    })
+    raw.destroy()
+    await use().roundTrip()
+  })
 
   it('is not read any more when its answers pile up', async () => {
     const raw = await use().raw()
@@ -72,7 +68,7 @@ function slowReaders(use: () => Clients): void {
     })
     raw.destroy()
     await use().roundTrip()
-  }, 60_000)
+  })
 
   it('leaves the messages it does not read to its queue, and to others once it has gone', async () => {
     const raw = await use().raw()
@@ -96,26 +92,22 @@ function slowReaders(use: () => Clients): void {
     expect(inbox.messages.map((message) => message.content[0])).toEqual(
       Array.from({ length: count }, (_, i) => i),
     )
-  }, 60_000)
+  })
 
-  itOnWarren(
-    'does not hold up another consumer of the same queue',
-    async () => {
-      const slow = await use().raw()
-      const queue = use().name('shared')
-      await slow.call(1, 'queue.declare', { queue, durable: true })
-      await slow.call(1, 'basic.consume', { queue, noAck: true })
-      slow.socket.pause()
-      const fast = await use().channel()
-      const inbox = await consume(fast, queue, { noAck: true })
-      const publisher = await use().confirmChannel()
-      for (let i = 0; i < 400; i += 1) publisher.sendToQueue(queue, Buffer.alloc(256 * 1024, 1))
-      await publisher.waitForConfirms()
-      // The slow one keeps what fits its buffers; everything else must come through here.
-      await eventually('the reading consumer gets most', () => inbox.messages.length > 250, 15_000)
-    },
-    60_000,
-  )
+  itOnWarren('does not hold up another consumer of the same queue', async () => {
+    const slow = await use().raw()
+    const queue = use().name('shared')
+    await slow.call(1, 'queue.declare', { queue, durable: true })
+    await slow.call(1, 'basic.consume', { queue, noAck: true })
+    slow.socket.pause()
+    const fast = await use().channel()
+    const inbox = await consume(fast, queue, { noAck: true })
+    const publisher = await use().confirmChannel()
+    for (let i = 0; i < 400; i += 1) publisher.sendToQueue(queue, Buffer.alloc(256 * 1024, 1))
+    await publisher.waitForConfirms()
+    // The slow one keeps what fits its buffers; everything else must come through here.
+    await eventually('the reading consumer gets most', () => inbox.messages.length > 250)
+  })
 }
 
 describeBrokers('a client that never reads', slowReaders, {

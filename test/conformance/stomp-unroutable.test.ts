@@ -23,7 +23,10 @@ describeBrokers(
       await client.done('SEND', { destination }, 'with one')
 
       const dropped = 'rabbitmq_global_messages_unroutable_dropped_total'
-      await eventually('both are counted', async () => (await scrape(broker)).sum(dropped) === 2)
+      await eventually(
+        'both are counted',
+        async () => (await scrape(broker)).sum(dropped, { protocol: 'STOMP 1.2' }) === 2,
+      )
       const problem = await eventually('the problem', async () => {
         const { body } = await api.get('/problems')
         return body.find(({ code }: Problem) => code === 'messages_unroutable')

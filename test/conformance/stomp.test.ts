@@ -3,13 +3,14 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { externalBroker, startWarren } from '../support/broker.ts'
+import { profilesToRun } from '../support/profiles.ts'
 import type { StompFrame } from '../support/stomp-client.ts'
 import { StompClient } from '../support/stomp-client.ts'
-import { eventually, pause } from '../support/wait.ts'
+import { eventually } from '../support/wait.ts'
 
 const profiles = [
   { name: '1 shard', settings: ['shards=1'] },
-  { name: '3 shards, a process', settings: ['shards=3', 'gateways.shared.isolation=process'] },
+  { name: '3 shards', settings: ['shards=3', 'gateways.shared.isolation=process'] },
 ]
 
 const external = externalBroker()
@@ -21,7 +22,7 @@ const external = externalBroker()
 // an id that is reserved, for names that are too long and for a second CONNECT; and it does not
 // close for endless headers.
 
-describe.each(external === undefined ? profiles : profiles.slice(0, 1))(
+describe.each(external === undefined ? profilesToRun(profiles) : profiles.slice(0, 1))(
   'STOMP [$name]',
   ({ settings }) => {
     let broker: Broker
@@ -84,7 +85,7 @@ describe.each(external === undefined ? profiles : profiles.slice(0, 1))(
           'heart-beat',
           'version',
         ])
-        expect(headers['server']).toBe('Warren/4.2.1')
+        expect(headers['server']).toBe('Warren/4.4.2')
         expect(headers['session']).toMatch(/^session-[\w-]{22}$/)
         expect(headers['heart-beat']).toBe('2000,0')
         expect(headers['version']).toBe('1.2')
@@ -278,7 +279,7 @@ describe.each(external === undefined ? profiles : profiles.slice(0, 1))(
         const missing = await refused(client, 'SEND', { destination: '/exchange/nothing/x' })
         expect(missing).toEqual({
           message: 'not_found',
-          body: "NOT_FOUND - no exchange 'nothing' in vhost '/'",
+          body: "no exchange 'nothing' in vhost '/'",
         })
         await client.whenClosed()
       })
@@ -441,7 +442,7 @@ describe.each(external === undefined ? profiles : profiles.slice(0, 1))(
         await client.done('SUBSCRIBE', headers)
         const first = await client.expect('MESSAGE')
         await client.expect('MESSAGE')
-        await pause(50)
+        await client.done('BEGIN', { transaction: 'after all that was sent' })
         expect(client.idle()).toBe(true)
         client.send('ACK', { id: first.headers['ack'] ?? '' })
         expect((await client.expect('MESSAGE')).body.toString()).toBe('2')
@@ -518,6 +519,30 @@ describe.each(external === undefined ? profiles : profiles.slice(0, 1))(
           /resource_locked|precondition_failed/,
         )
         await other.whenClosed()
+      })
+
+      it('of the type quorum have a durable queue that others can use', async () => {
+        const [client, other] = [await login(), await login()]
+        const name = `stomp-quorum-${queues++}`
+        const headers = { 'x-queue-type': ' quorum', 'auto-delete': 'false' }
+        const destination = '/exchange/amq.direct/quorum'
+        await client.done('SUBSCRIBE', {
+          ...headers,
+          id: '1',
+          destination,
+          'x-queue-name': `${name} `,
+        })
+        await other.done('SEND', { ...headers, destination: `/queue/${name}` }, 'shared')
+        expect((await client.expect('MESSAGE')).body.toString()).toBe('shared')
+      })
+
+      it('need more than a blank x-queue-name only if they are durable', async () => {
+        const client = await login()
+        const headers = { id: '1', destination: '/topic/blank', 'x-queue-name': ' ' }
+        const { message } = await refused(client, 'SUBSCRIBE', { ...headers, durable: 'true' })
+        expect(message).toBe('Invalid x-queue-name')
+        await client.done('SUBSCRIBE', headers)
+        await (await login()).done('SUBSCRIBE', headers)
       })
 
       it('end with a word when their queue goes', async () => {

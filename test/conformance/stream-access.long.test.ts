@@ -51,7 +51,7 @@ suite('stream protocol: access and addresses', () => {
       await broker.must({ op: 'addUser', name, password: name, tags: [] })
       await allow(name, '.*', '.*')
     }
-  }, 30_000)
+  })
   afterEach(() => {
     for (const peer of peers.splice(0)) peer.end()
   })
@@ -136,6 +136,18 @@ suite('stream protocol: access and addresses', () => {
     expect((await other.next(Command.deliver)).body.includes('theirs')).toBe(true)
     expect(peer.frames.filter(({ key }) => key === Command.deliver)).toHaveLength(1)
     await allow('a', '.*', '.*')
+  })
+
+  it("tells a publisher's last id to those who may read or write", async () => {
+    await use(await login('b'), 'numbered')
+    const peer = await login('a')
+    const codeWith = async (write: string, read: string): Promise<number> => {
+      await allow('a', write, read)
+      return (await peer.call(Command.queryPublisherSequence, text('p'), text('numbered'))).code
+    }
+    const codes = [await codeWith('', ''), await codeWith('', '.*'), await codeWith('.*', '')]
+    await allow('a', '.*', '.*')
+    expect(codes).toEqual([accessRefused, ok, ok])
   })
 
   it('takes nothing more from a publisher whose permission is taken away', async () => {

@@ -3,7 +3,7 @@
 
 import type { Channel, ConfirmChannel } from 'amqplib'
 import { expect, it } from 'vitest'
-import { requeuesPerTurn } from '../../core/requests/mass-requeue.ts'
+import { requeuesPerTurn } from '../../core/shard/requests/mass-requeue.ts'
 import type { Clients } from '../support/clients.ts'
 import { channelError, connectionError, consume } from '../support/clients.ts'
 import { describeBrokers, itOnWarren, PROFILES } from '../support/profiles.ts'
@@ -51,6 +51,57 @@ describeBrokers(
         expect(inbox.messages.every((message) => !message.fields.redelivered)).toBe(true)
       }
     })
+
+    it('takes another spelling of its x-max-age, but no other age', async () => {
+      const channel = await use().channel()
+      const queue = use().name('aging')
+      const declare = (age: string) =>
+        channel.assertQueue(queue, { arguments: { ...STREAM.arguments, 'x-max-age': age } })
+      for (const age of ['24h', '1D', '01440m']) await declare(age)
+      expect((await channelError(channel, () => declare('25h'))).text).toContain(
+        "received '25h' but current is '24h'",
+      )
+    })
+
+    it.each([1000, 2 ** 52])(
+      'numbers messages from an x-stream-initial-offset of %d',
+      async (first) => {
+        const queue = use().name('numbered')
+        const declare = (channel: Channel, value: number) =>
+          channel.assertQueue(queue, {
+            arguments: { ...STREAM.arguments, 'x-stream-initial-offset': { '!': 'long', value } },
+          })
+        const channel = await use().confirmChannel()
+        expect(await declare(channel, first)).toMatchObject({ messageCount: 0 })
+        const readers = []
+        for (const offset of ['first', 'next', 'last', 0])
+          readers.push(await read(use, queue, offset, 0))
+        for (const body of range(0, 3)) channel.sendToQueue(queue, Buffer.from(body))
+        await channel.waitForConfirms()
+        for (const offset of ['first', 0, { '!': 'long', value: first }])
+          readers.push(await read(use, queue, offset, 0))
+        for (const { inbox } of readers) {
+          await inbox.bodies(3)
+          const offsets = inbox.messages.map(
+            ({ properties }) => properties.headers?.['x-stream-offset'],
+          )
+          expect(offsets).toEqual([first, first + 1, first + 2])
+        }
+        expect(await channelError(channel, () => declare(channel, 5))).toMatchObject({ code: 406 })
+      },
+    )
+
+    itOnWarren.each([-1, 2 ** 52 + 1])(
+      'refuses an x-stream-initial-offset of %d',
+      async (value) => {
+        const channel = await use().channel()
+        const args = { ...STREAM.arguments, 'x-stream-initial-offset': { '!': 'long', value } }
+        const declare = () => channel.assertQueue(use().name('wrong'), { arguments: args })
+        expect((await channelError(channel, declare)).text).toContain(
+          "invalid arg 'x-stream-initial-offset'",
+        )
+      },
+    )
 
     it('begins where x-stream-offset says', async () => {
       const [queue, publisher] = await filled(use, 20)

@@ -9,13 +9,13 @@ import { externalBroker, startWarren } from '../support/broker.ts'
 import type { Certificates } from '../support/certificates.ts'
 import { makeCertificates } from '../support/certificates.ts'
 import { Clients } from '../support/clients.ts'
-import { GATEWAY_PROFILES } from '../support/profiles.ts'
+import { GATEWAY_PROFILES, profilesToRun } from '../support/profiles.ts'
 import type { LoginOptions } from '../support/raw-client.ts'
 import { RawClient, textOf } from '../support/raw-client.ts'
 
 const suite = externalBroker() === undefined ? describe : describe.skip
 
-suite.each(GATEWAY_PROFILES)('TLS [$name]', (profile) => {
+suite.each(profilesToRun(GATEWAY_PROFILES))('TLS [$name]', (profile) => {
   let broker: Broker
   let certificates: Certificates
   let tlsPort: number

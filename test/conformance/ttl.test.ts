@@ -105,7 +105,7 @@ describeBrokers(
       const channel = await use().channel()
       const { queue, dead } = await pair(channel, { 'x-message-ttl': 80 })
       const got = await holdFirst(channel, queue, 'a')
-      await pause(120)
+      await use().outlast(120)
       expect(await messageCount(channel, dead)).toBe(0)
       channel.nack(got, false, true)
       const letter = await eventually('its death', () => getOne(channel, dead))
@@ -128,7 +128,7 @@ describeBrokers(
       const inbox = await consume(channel, queue)
       send(channel, queue, 'a', 'b')
       await inbox.bodies(2)
-      await pause(60)
+      await use().outlast(60)
       for (const message of inbox.messages) channel.ack(message)
       await channel.checkQueue(queue)
       expect([await messageCount(channel, queue), await messageCount(channel, dead)]).toEqual([
@@ -187,7 +187,7 @@ describeBrokers(
         const inbox = await consume(channel, queue).catch(() => undefined)
         return inbox && { channel, inbox }
       })
-      await pause(300)
+      await use().outlast(300)
       expect(await isThere(channel, queue)).toBe(true)
       const cancelledAt = performance.now()
       await channel.cancel(inbox.consumerTag)

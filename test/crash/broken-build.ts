@@ -14,7 +14,7 @@ interface Build {
 /** Copies what was built and makes its log confirm what it has written, and sync then. */
 export function brokenBuild(): Build {
   return changedBuild(
-    'core/store/wal/log-worker.code',
+    'core/store/wal/log-worker',
     /this\.wal\?\.sync\(\);(\s+this\.parts\.streams\.commit\(\))/,
     'this.ring.release(); this.parts.durable.advance(this.ring.releasedPosition());' +
       'this.parts.shardBell.ring(); this.wal?.sync();$1',
@@ -29,7 +29,7 @@ export function changedBuild(bundle: string, pattern: RegExp, replacement: strin
   if (wrong === right) throw new Error(`${file} is not as this test knows it`)
   // Beside the right one, so that it finds the same packages.
   const folder = mkdtempSync(join(dist, 'broken-'))
-  for (const part of ['core', 'gateways', 'libraries', 'shared']) {
+  for (const part of ['core', 'gateways', 'shared']) {
     cpSync(join(dist, part), join(folder, part), { recursive: true })
   }
   writeFileSync(join(folder, file), wrong)

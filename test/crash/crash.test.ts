@@ -1,14 +1,12 @@
-// Nothing confirmed is lost, whatever ends the broker. WARREN_CRASH_ROUNDS=100 (`npm run crash`)
-// runs the long form; WARREN_CRASH_SEED repeats its choices, though not its timing.
+// Nothing confirmed is lost, whatever ends the broker. A seed repeats the choices of a run, though not its timing.
 
 import { describe, expect, test } from 'vitest'
+import { firstSeed, isNightly } from '../support/nightly.ts'
 import { brokenBuild } from './broken-build.ts'
 import type { CrashOptions } from './crash-run.ts'
 import { runCrashes } from './crash-run.ts'
 
-const rounds = Number(process.env['WARREN_CRASH_ROUNDS'] ?? 2)
-const seed = Number(process.env['WARREN_CRASH_SEED'] ?? Date.now() % 1_000_000)
-const long = rounds > 10
+const rounds = isNightly ? 100 : 2
 /** A round takes some seconds, but has taken 20 beside other tests on a slow machine. */
 const roundMs = 90_000
 /** The short form has one shard with large messages only. */
@@ -18,19 +16,25 @@ const oneShard: [string, Partial<CrashOptions>][] = [
 
 function options(rest: Partial<CrashOptions>): CrashOptions {
   const onRound = (text: string): void => {
-    if (long) console.log(text)
+    if (isNightly) console.log(text)
   }
-  return { rounds, seed, endings: ['power', 'kill', 'stop', 'power', 'kill'], onRound, ...rest }
+  return {
+    rounds,
+    seed: firstSeed,
+    endings: ['power', 'kill', 'stop', 'power', 'kill'],
+    onRound,
+    ...rest,
+  }
 }
 
-// The test that uses this build is run only by hand, so nobody else would notice that it no longer fits the code.
+// The test that uses this build runs only at night, and a change of the code should not wait that long to hear that it no longer fits.
 test('a confirm before the sync can be put into the build', () => {
   expect(() => brokenBuild().remove()).not.toThrow()
 })
 
-describe(`seed ${seed}`, () => {
+describe(`seed ${firstSeed}`, () => {
   test.each<[string, Partial<CrashOptions>]>([
-    ...(long ? oneShard : []),
+    ...(isNightly ? oneShard : []),
     ['two shards', { settings: ['shards=2', 'shard_thread=shared'] }],
     // Log files fill and are retired, messages move to segments and come back from there.
     [
@@ -48,13 +52,13 @@ describe(`seed ${seed}`, () => {
       expect(problems).toEqual([])
       expect(sent).toBeGreaterThan(rounds)
       expect(owed).toBeGreaterThan(0)
-      if (long) console.log(`${sent} sent, ${owed} owed, ${tornWrites} writes torn`)
+      if (isNightly) console.log(`${sent} sent, ${owed} owed, ${tornWrites} writes torn`)
     },
     rounds * roundMs,
   )
 
   // The harness itself must be able to fail: a build whose log tells the shard before the sync.
-  test.runIf(long || process.env['npm_lifecycle_event'] === 'crash')(
+  test.runIf(isNightly)(
     'a broker that confirms before the sync is caught',
     async () => {
       const { main, remove } = brokenBuild()

@@ -1,19 +1,16 @@
 // Queues and exchanges with random sets of features share one log, and the broker is killed under load. Each
 // confirmed message has to reach each of its queues, or their dead-letter queues, with the bytes that it was sent with.
-// WARREN_CRASH_ROUNDS says how many seeds are tried, from WARREN_CRASH_SEED on. More than one also fill log files.
+// The nightly form also fills log files.
 
 import type { Channel, ConfirmChannel, ConsumeMessage } from 'amqplib'
 import { expect, test } from 'vitest'
 import { Random } from '../sim/random.ts'
 import { Clients } from '../support/clients.ts'
+import { firstSeed, isNightly } from '../support/nightly.ts'
 import { keptData, killed } from '../support/restarts.ts'
 
-const { WARREN_CRASH_ROUNDS = 1, WARREN_CRASH_SEED = 1 } = process.env
-const seeds = Array.from(
-  { length: Number(WARREN_CRASH_ROUNDS) },
-  (_, i) => Number(WARREN_CRASH_SEED) + i,
-)
-const [kills, bursts] = seeds.length > 1 ? [3, 12] : [1, 3]
+const seeds = Array.from({ length: isNightly ? 20 : 1 }, (_, i) => firstSeed + i)
+const [kills, bursts] = isNightly ? [3, 12] : [1, 3]
 const data = keptData()
 
 const deduplicating = { 'x-message-deduplication': true }
@@ -127,7 +124,7 @@ class Traffic {
   }
 }
 
-test.each(seeds)('no message is lost or changed: seed %i', { timeout: 180_000 }, async (seed) => {
+test.each(seeds)('no message is lost or changed: seed %i', async (seed) => {
   const random = new Random(seed)
   const traffic = new Traffic(random)
   const settings = [`shards=${random.between(1, 2)}`, 'queue_memory_budget=1MiB']
@@ -145,6 +142,6 @@ test.each(seeds)('no message is lost or changed: seed %i', { timeout: 180_000 },
   }
   expect(traffic.missing().length).toBeGreaterThan(0)
   await traffic.consumeAll(await new Clients(await data.start({ settings })).channel())
-  await expect.poll(() => traffic.missing().slice(0, 10), { timeout: 45_000 }).toEqual([])
+  await expect.poll(() => traffic.missing().slice(0, 10)).toEqual([])
   expect(traffic.damaged).toEqual([])
 })

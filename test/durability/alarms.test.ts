@@ -79,7 +79,7 @@ describe.each([
     await unblocked
     await within('all is confirmed', channel.waitForConfirms(), alarmMs)
     await eventually('all is delivered', () => consumer.messages.length === sent, alarmMs)
-  }, 300_000)
+  })
 })
 
 test('a gateway process serves consumers although new publishers keep coming during an alarm', async () => {
@@ -103,7 +103,7 @@ test('a gateway process serves consumers although new publishers keep coming dur
     consumer.consume(queue, () => taken++, { noAck: true }),
   )
   await eventually('all is delivered', () => taken === publishers.length, alarmMs)
-}, 300_000)
+})
 
 test('a consumer that takes all it can raises no alarm, and gives back what it had taken', async () => {
   const settings = ['vm_memory_high_watermark.absolute=400MiB', 'shards=1']
@@ -130,7 +130,7 @@ test('a consumer that takes all it can raises no alarm, and gives back what it h
   )
   await eventually('all is delivered in order', () => taken === count, alarmMs)
   expect(output()).not.toContain('memory alarm')
-}, 300_000)
+})
 
 describe('disk alarm', () => {
   const folder = mkdtempSync(join(tmpdir(), 'warren-alarms-'))
@@ -181,7 +181,7 @@ describe('disk alarm', () => {
     await unblocked
     await channel.waitForConfirms()
     expect(await consumer.bodies(2)).toEqual(['before', 'during'])
-  }, 300_000)
+  })
 
   test('is not kept up by the files of the log, which shrink when space is short', async () => {
     const wal = walFolder(shardFolder(join(folder, 'data'), 0))
@@ -208,7 +208,7 @@ describe('disk alarm', () => {
     await eventually('it stays small', () => logMegabytes() < 10)
     expect(await channel.get(queue)).toMatchObject({ content: { 0: 17, 999999: 17 } })
     disk('roomy')
-  }, 300_000)
+  })
 
   test('a disk that takes no writes confirms nothing, and everything once it does', async () => {
     const { connection, channel } = await publisher(clients)
@@ -235,7 +235,7 @@ describe('disk alarm', () => {
     await channel.waitForConfirms()
     const consumer = await consume(await clients.channel(), queue)
     expect(await consumer.bodies(3)).toEqual(['before', 'during', 'blocked'])
-  }, 300_000)
+  })
 
   test.each([
     ['classic', 'segments', 'purgeQueue'],

@@ -30,6 +30,7 @@ describe.each([1, 3])('with %i shards, after kill -9', (shards) => {
     }
     await channel.waitForConfirms()
     await killed(first.broker)
+    // Their time runs out while no broker runs.
     await pause(1500)
     const second = await start(shards)
     const after = await second.channel()

@@ -172,9 +172,8 @@ describe('when memory is about to run out', () => {
     await api.put('/users/other', { password: 'secret', tags: '' })
     await api.put('/permissions/%2F/other', { configure: '.*', write: '.*', read: '.*' })
     const clients = new Clients(broker)
-    const openChannels = async (connection: ChannelModel, count: number) => {
-      for (let i = 0; i < count; i++) await clients.channel(connection)
-    }
+    const openChannels = (connection: ChannelModel, count: number) =>
+      Promise.all(Array.from({ length: count }, () => clients.channel(connection)))
     const greedy = await clients.connect()
     const closed = await connectionError(greedy, () => openChannels(greedy, many.length))
     expect(closed).toMatchObject({ code: 506, text: expect.stringContaining(refusal) })

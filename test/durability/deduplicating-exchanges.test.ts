@@ -27,4 +27,4 @@ test('what was confirmed behind two deduplicating exchanges is there after kill 
   const second = new Clients(await data.start({ settings }))
   const { messageCount } = await (await second.channel()).checkQueue('q')
   expect(messageCount).toBe(messages)
-}, 60_000)
+})

@@ -168,7 +168,7 @@ test('a paused queue stays paused, and a new vhost has what the configuration sa
   ])
   const limits = await broker.must({ op: 'listVhostLimits' })
   expect(limits.items).toEqual([{ vhost: 'small', value: { 'max-queues': 1 } }])
-}, 60_000)
+})
 
 test('kill -9 right after declare-ok, bind-ok and delete-ok takes nothing back', async () => {
   let node = await start()

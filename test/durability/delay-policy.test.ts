@@ -24,6 +24,6 @@ test('delayed messages arrive although the broker is killed just after their pol
 
   const after = await new Clients(await data.start({ settings })).channel()
   await expect
-    .poll(async () => (await after.checkQueue('q')).messageCount, { timeout: 20_000 })
+    .poll(async () => (await after.checkQueue('q')).messageCount)
     .toBeGreaterThanOrEqual(count)
-}, 60_000)
+})

@@ -14,7 +14,6 @@ import { keptData, killed } from '../support/restarts.ts'
 
 const data = keptData()
 const limit = 256
-const patience = { timeout: 30_000 }
 
 async function get(broker: Broker, path: string): Promise<string> {
   const headers = { authorization: `Basic ${btoa('guest:guest')}`, connection: 'close' }
@@ -58,11 +57,11 @@ async function fill(channel: ConfirmChannel, names: readonly string[], rounds = 
 
 const namesOf = (length: number): string[] => Array.from({ length }, (_, index) => `s${index}`)
 
-describe.runIf(hasPrlimit)(`with ulimit -n ${limit}`, { timeout: 90_000 }, () => {
+describe.runIf(hasPrlimit)(`with ulimit -n ${limit}`, () => {
   test.each(floodedListeners)('users get in during a flood of %s', async (protocol) => {
     const [broker, channel] = await start(protocol)
     const closed = await openIdleSockets(broker.portOf(protocol), limit + 50)
-    await expect.poll(closed, patience).toBeGreaterThan(50)
+    await expect.poll(closed).toBeGreaterThan(50)
     await printed(broker, 'connections without a login are closed')
     // These would need more than the flood has left.
     await fill(channel, namesOf(60))
@@ -89,13 +88,13 @@ describe.runIf(hasPrlimit)(`with ulimit -n ${limit}`, { timeout: 90_000 }, () =>
       localAddress: floodAddress,
     })
     await expectServed(operator)
-    await expect.poll(await openIdleSockets(broker.portOf('http'), 10), patience).toBeGreaterThan(0)
+    await expect.poll(await openIdleSockets(broker.portOf('http'), 10)).toBeGreaterThan(0)
     await expectServed(operator)
     operator.destroy()
     expect(closed).toBe(0)
 
     limitOpenFiles(broker, 1024)
-    await expect.poll(() => clients.connect().then(Boolean, () => false), patience).toBe(true)
+    await expect.poll(() => clients.connect().then(Boolean, () => false)).toBe(true)
   })
 
   test('there may be more streams than files can be open', async () => {
@@ -110,7 +109,7 @@ describe.runIf(hasPrlimit)(`with ulimit -n ${limit}`, { timeout: 90_000 }, () =>
     const args = { 'x-stream-offset': 'first' }
     for (const name of names)
       await later.consume(name, (each) => got.push(`${each?.content}`), { arguments: args })
-    await expect.poll(() => got.toSorted(), patience).toEqual([...names, ...names].sort())
+    await expect.poll(() => got.toSorted()).toEqual([...names, ...names].sort())
   })
 
   test('consumers of many streams wait, and publishers do not', async () => {
@@ -127,6 +126,6 @@ describe.runIf(hasPrlimit)(`with ulimit -n ${limit}`, { timeout: 90_000 }, () =>
     await fill(channel, ['other'])
     expect(broker.process?.output()).not.toContain('disk_write_failed')
     limitOpenFiles(broker, 1024)
-    await expect.poll(() => got.length, patience).toBe(names.length)
+    await expect.poll(() => got.length).toBe(names.length)
   })
 })

@@ -39,7 +39,6 @@ test.runIf(canInspectProcesses).each([1, 2])(
     await channel.deleteQueue(queue)
     await eventually('most of it is free', () => used() - before < grownBy / 2, 280_000)
   },
-  400_000,
 )
 
 test.runIf(canInspectProcesses && statfsSync(tmpdir()).type !== tmpfsType)(
@@ -67,5 +66,4 @@ test.runIf(canInspectProcesses)(
     const broker = await start({ settings: [lowWatermark], listen: ['stomp', 'http'] })
     await expectAlarmToEndAfterAborts(broker)
   },
-  200_000,
 )

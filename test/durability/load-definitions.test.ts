@@ -68,7 +68,7 @@ async function refused(path: string): Promise<string> {
   const port = `listeners.tcp.local=127.0.0.1:${await freePort()}`
   const set = [port, `load_definitions=${path}`].flatMap((each) => ['--set', each])
   const child = runWarren(['start', '--data-dir', join(folder, 'data'), ...set])
-  expect(await within('it exits', child.exited, 10_000)).toMatchObject({ code: 1 })
+  expect(await within('it exits', child.exited)).toMatchObject({ code: 1 })
   return child.output()
 }
 

@@ -67,4 +67,4 @@ test('acts keep to their messages on disk, and are refused after a restart', asy
   expect((await api.post(`${path}/delete-messages`, { ids: [items[1].id] })).status).toBe(412)
   expect((await api.delete(`${path}?mark=${mark}&with-later=true`)).status).toBe(412)
   expect(await search(path, 'search=hay')).toEqual(['hay 9001', 'hay 9002'])
-}, 60_000)
+})

@@ -1,5 +1,4 @@
-// MQTT sessions, QoS 2 and retained messages across kills of the broker. WARREN_CRASH_ROUNDS=50 makes
-// the long form of the QoS 2 test.
+// MQTT sessions, QoS 2 and retained messages across kills of the broker.
 
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -8,16 +7,18 @@ import { connect as amqpConnect } from 'amqplib'
 import type { Packet } from 'mqtt-packet'
 import { generate } from 'mqtt-packet'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { sessionName, sessionQueue } from '../../gateways/mqtt/mapping/topic.ts'
+import { sessionQueue } from '../../gateways/mqtt/mapping/topic.ts'
+import { sessionName } from '../../shared/message/mqtt-session-name.ts'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients } from '../support/clients.ts'
 import { freePort } from '../support/free-port.ts'
 import { connectPacket, idsByShard, MqttClients, RawMqtt } from '../support/mqtt-clients.ts'
+import { isNightly } from '../support/nightly.ts'
 import { Qos2Session } from '../support/qos2-session.ts'
 import { eventually } from '../support/wait.ts'
 
-const rounds = Number(process.env['WARREN_CRASH_ROUNDS'] ?? 2)
+const rounds = isNightly ? 50 : 2
 
 let dataDir: string
 let port: number
@@ -121,11 +122,11 @@ test.each([1, 3])(
       await start(shards)
       for (const each of all) expect(await each.connect()).toBe(true)
     }
-    await eventually('all are completed', () => publishers.every(isDone), 20_000)
+    await eventually('all are completed', () => publishers.every(isDone))
     for (const { clientId, completed } of publishers) {
       const sent = Array.from({ length: completed }, (_, i) => i)
       for (const { got } of subscribers) {
-        await eventually('all came', () => (got.get(clientId)?.length ?? 0) >= completed, 20_000)
+        await eventually('all came', () => (got.get(clientId)?.length ?? 0) >= completed)
         expect(got.get(clientId)).toEqual(sent)
       }
     }
@@ -150,7 +151,7 @@ test('sessions, their messages and retained messages are there after a kill', as
   const after = new MqttClients(await current())
   for (const [i, clientId] of clientIds.entries()) await findSessions(after, clientId, `${i}`)
   await after.tidy()
-}, 60_000)
+})
 
 test('neither a limit of connections nor the deletion of its user changes when a session ends', async () => {
   const first = await start(1)
@@ -252,7 +253,7 @@ test('what a member of a shared subscription was sent with QoS 2 is its own afte
     expect([resent.payload.toString(), resent.messageId]).toEqual(['mine', sentIds[i]])
   }
   await after.tidy()
-}, 60_000)
+})
 
 const once = {
   cmd: 'publish',

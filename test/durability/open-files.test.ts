@@ -11,43 +11,38 @@ import { keptData } from '../support/restarts.ts'
 
 const data = keptData()
 
-test.runIf(hasPrlimit)(
-  'clients go on when no file can be opened for a while',
-  { timeout: 60_000 },
-  async () => {
-    const broker = await data.start({ listen: ['mqtt'], settings: ['mqtt.sys_interval=100ms'] })
-    const patience = { timeout: 20_000 }
-    const device = await connectAsync({
-      host: broker.host,
-      port: broker.portOf('mqtt'),
-      reconnectPeriod: 0,
-    })
-    onTestFinished(() => device.endAsync(true))
-    const channel = await new Clients(broker).confirmChannel()
-    await channel.prefetch(10)
-    await channel.assertQueue('stream', { arguments: { 'x-queue-type': 'stream' } })
-    await channel.assertQueue('queue')
-    await device.subscribeAsync('$SYS/broker/uptime')
+test.runIf(hasPrlimit)('clients go on when no file can be opened for a while', async () => {
+  const broker = await data.start({ listen: ['mqtt'], settings: ['mqtt.sys_interval=100ms'] })
+  const device = await connectAsync({
+    host: broker.host,
+    port: broker.portOf('mqtt'),
+    reconnectPeriod: 0,
+  })
+  onTestFinished(() => device.endAsync(true))
+  const channel = await new Clients(broker).confirmChannel()
+  await channel.prefetch(10)
+  await channel.assertQueue('stream', { arguments: { 'x-queue-type': 'stream' } })
+  await channel.assertQueue('queue')
+  await device.subscribeAsync('$SYS/broker/uptime')
 
-    limitOpenFiles(broker, 3)
-    const got: string[] = []
-    const args = { 'x-stream-offset': 'first' }
-    // The first consumer of a stream starts a thread.
-    await channel.consume('stream', (each) => got.push(`${each?.content}`), { arguments: args })
-    await channel.consume('queue', (each) => got.push(`${each?.content}`))
-    for (const name of ['queue', 'stream'])
-      channel.sendToQueue(name, Buffer.from(name), { persistent: true })
-    // The first retained message opens a table.
-    const retained = device.publishAsync('t', 'p', { qos: 1, retain: true })
-    let reports = 0
-    device.on('message', () => reports++)
-    await expect.poll(() => reports > 12 || broker.process?.output(), patience).toBe(true)
+  limitOpenFiles(broker, 3)
+  const got: string[] = []
+  const args = { 'x-stream-offset': 'first' }
+  // The first consumer of a stream starts a thread.
+  await channel.consume('stream', (each) => got.push(`${each?.content}`), { arguments: args })
+  await channel.consume('queue', (each) => got.push(`${each?.content}`))
+  for (const name of ['queue', 'stream'])
+    channel.sendToQueue(name, Buffer.from(name), { persistent: true })
+  // The first retained message opens a table.
+  const retained = device.publishAsync('t', 'p', { qos: 1, retain: true })
+  let reports = 0
+  device.on('message', () => reports++)
+  await expect.poll(() => reports > 12 || broker.process?.output()).toBe(true)
 
-    limitOpenFiles(broker, 1024)
-    await Promise.all([channel.waitForConfirms(), retained])
-    await expect.poll(() => got.toSorted(), patience).toEqual(['queue', 'stream'])
-  },
-)
+  limitOpenFiles(broker, 1024)
+  await Promise.all([channel.waitForConfirms(), retained])
+  await expect.poll(() => got.toSorted()).toEqual(['queue', 'stream'])
+})
 
 test.runIf(hasPrlimit)('a backend that could not be loaded serves the next login', async () => {
   const service = await startWebService(() => 'allow')

@@ -69,7 +69,7 @@ describe.each([1, 3])('with %i shards, after kill -9', (shards) => {
       }
       return seen.size === expected.length
     })
-  }, 60_000)
+  })
 })
 
 test('a quorum queue keeps transient messages until they are acknowledged, by whatever way they came', async () => {
@@ -98,4 +98,4 @@ test('a quorum queue keeps transient messages until they are acknowledged, by wh
   const second = await start(1)
   const after = await second.clients.channel()
   expect(await drain(after, 'q')).toEqual([got[2]?.content.toString(), 'last'])
-}, 60_000)
+})

@@ -47,7 +47,7 @@ async function startInContainer(mebibytes: number) {
   }
 }
 
-describe.runIf(canInspectProcesses)('in a small container', { timeout: 2 * patienceMs }, () => {
+describe.runIf(canInspectProcesses)('in a small container', () => {
   test.each([
     { count: 20_000, size: 16_384, prefetch: 0 },
     { count: 300, size: MIB, prefetch: 1000 },

@@ -19,7 +19,7 @@ const { Offset } = streams
 const stream = 'kept'
 const rounds = 3
 
-it('keeps what it confirmed when it is killed under load', { timeout: 90_000 }, async () => {
+it('keeps what it confirmed when it is killed under load', async () => {
   const dataDir = await mkdtemp(join(tmpdir(), 'warren-streams-'))
   const ledger = { published: 0n, confirmed: 0n, amqp: 0 }
   try {
@@ -39,6 +39,36 @@ it('keeps what it confirmed when it is killed under load', { timeout: 90_000 }, 
       await broker.stop()
     }
   } finally {
+    await rm(dataDir, { recursive: true, force: true })
+  }
+})
+
+it('keeps the initial offset of a stream across restarts, with messages and without', async () => {
+  const dataDir = await mkdtemp(join(tmpdir(), 'warren-streams-'))
+  let broker = await start(dataDir, 0)
+  try {
+    const first = 2n ** 40n
+    const creator = await client(broker)
+    await creator.createStream({
+      stream,
+      arguments: { 'stream-initial-offset': `${first}` } as object,
+    })
+    await creator.close()
+    for (const expected of [[first], [first, first + 1n]]) {
+      await broker.stop()
+      broker = await start(dataDir, 0)
+      const streamClient = await client(broker)
+      const offsets: unknown[] = []
+      await streamClient.declareConsumer({ stream, offset: Offset.first() }, ({ offset }) => {
+        offsets.push(offset)
+      })
+      await (await streamClient.declarePublisher({ stream })).send(Buffer.from('m'))
+      await eventually('the messages', () => offsets.length === expected.length)
+      expect(offsets).toEqual(expected)
+      await streamClient.close()
+    }
+  } finally {
+    await broker.stop()
     await rm(dataDir, { recursive: true, force: true })
   }
 })
@@ -166,7 +196,7 @@ it('leaves out what is damaged, says so, and gives all the rest', async () => {
   }
 })
 
-it('keeps to its limit under load, and all within it', { timeout: 60_000 }, async () => {
+it('keeps to its limit under load, and all within it', async () => {
   const dataDir = await mkdtemp(join(tmpdir(), 'warren-streams-'))
   const broker = await start(dataDir, 0)
   try {

@@ -1,17 +1,17 @@
-// One message to so many queues that it is dispatched in steps, since another client is active. With
-// WARREN_FAN_OUT_QUEUES=22000 they are more than the ring to a log can name at once, and 80000 with
-// WARREN_FAN_OUT_SHARDS=2 also exceed the ring between two shards.
+// One message to so many queues that it is dispatched in steps, since another client is active. At night,
+// they are more than the ring to a log, or that between two shards, can name at once.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { steppedBodyMax, steppedRouteMin } from '../../core/dispatch/fan-out-steps.ts'
+import { steppedBodyMax, steppedRouteMin } from '../../core/shard/dispatch/fan-out-steps.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients, drain } from '../support/clients.ts'
+import { isNightly } from '../support/nightly.ts'
 
-const count = Number(process.env['WARREN_FAN_OUT_QUEUES'] ?? steppedRouteMin + 1)
-const settings = [`shards=${process.env['WARREN_FAN_OUT_SHARDS'] ?? 1}`]
+const count = isNightly ? 80_000 : steppedRouteMin + 1
+const settings = [`shards=${isNightly ? 2 : 1}`]
 /** The last one is too large for steps, so it is divided only as far as the rings need that. */
 const bodies = ['a', 'b', 'c'.repeat(steppedBodyMax + 1)]
 
@@ -44,4 +44,4 @@ test(`persistent messages to ${count} queues are confirmed, and there after a ki
   broker = await startWarren({ dataDir, settings })
   const reader = await new Clients(broker).channel()
   for (let i = count - 1; i >= 0; i -= 499) expect(await drain(reader, `q${i}`)).toEqual(bodies)
-}, 280_000)
+})

@@ -70,17 +70,30 @@ describe('the clock of a test', () => {
   it('times a consumer out and deletes an unused queue, but misses no heartbeat', async () => {
     const { channel, connection, consume, errors, send } = await amqpClient(
       `${broker.url}?heartbeat=30`,
-      'q',
     )
+    await channel.assertQueue('q', { arguments: { 'x-queue-type': 'quorum' } })
     await channel.assertQueue('unused', { expires: hour })
     await consume('q', {})
     send('q', 'a')
     await broker.clock.advance('29m')
-    expect(errors).toEqual([])
+    expect(broker.queues()).toContainEqual(expect.objectContaining({ name: 'q', consumers: 1 }))
     await broker.clock.advance('31m')
-    expect(errors).toEqual([expect.stringContaining('timed out')])
+    expect(errors).toEqual([])
     expect(broker.queues()).toMatchObject([{ name: 'q', ready: 1, consumers: 0 }])
     await connection.createChannel()
+  })
+
+  it('delivers a message at its delivery time', async () => {
+    const { channel, consume, send } = await amqpClient(broker.url)
+    await channel.assertQueue('q', { arguments: { 'x-queue-type': 'quorum' } })
+    const got = await consume('q')
+    send('q', 'a', {
+      headers: { 'x-opt-delivery-time': { '!': 'long', value: start + hour } },
+    })
+    await broker.clock.advance('50m')
+    expect(broker.queues()).toMatchObject([{ messages: 1, ready: 0 }])
+    await broker.clock.advance('20m')
+    expect(got).toEqual(['a'])
   })
 
   it('publishes the will of an MQTT client after its delay, and then ends its session', async () => {

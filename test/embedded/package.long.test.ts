@@ -38,7 +38,7 @@ describe('a project that uses createBroker', () => {
   })
 
   it('passes the example of the documentation', async () => {
-    const page = readFileSync(`${root}core/embedded/README.md`, 'utf8')
+    const page = readFileSync(`${root}docs/start/testing.md`, 'utf8')
     expect(await run('offers.test.mjs', /```js\n(.*?)```/s.exec(page)?.[1])).toContain('# pass 2')
   })
 

@@ -8,8 +8,9 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
-import { chromiumPath, connectBrowser } from '../support/browser-pool.ts'
+import { connectBrowser } from '../support/browser-pool.ts'
 import { freePort } from '../support/free-port.ts'
+import { chromiumPath } from '../support/tools.ts'
 import { eventually } from '../support/wait.ts'
 import { serveExamples } from './serve.js'
 
@@ -32,7 +33,7 @@ describe.skipIf(chromiumPath === undefined)('the example page', () => {
     const amqpUrl = `amqp://guest:guest@127.0.0.1:${amqpPort}`
     examples = await serveExamples({ port: 0, amqpUrl })
     browser = await connectBrowser()
-  }, 60_000)
+  })
 
   afterAll(async () => {
     await browser?.close()
@@ -90,5 +91,5 @@ describe.skipIf(chromiumPath === undefined)('the example page', () => {
     await say(two, 'back again')
     await sees(one, 'Bo: back again')
     await eventually('the chart moves on', async () => (await points(one)) > before + 2)
-  }, 60_000)
+  })
 })

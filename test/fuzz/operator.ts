@@ -81,6 +81,7 @@ function queueCommands(queue: string, to: string, position: number): OperatorCom
     { op: 'moveMessages', ...at, to, rate: 1 },
     { op: 'moveMessages', ...at, to, positions: [position] },
     { op: 'deleteMessages', ...at, positions: [position, position + 1] },
+    { op: 'replayStream', ...at, to: { queue: to }, from: position, end: 100 },
     { op: 'deleteDeclared', items },
     { op: 'declareMissing', items: [{ queue: { vhost, name: 'qsa'[position] ?? 'q', ...flags } }] },
   ]

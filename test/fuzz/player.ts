@@ -1,6 +1,6 @@
 // Plays inputs of the fuzzer against a node.
 
-import { loadConfig } from '../../core/config/load.ts'
+import { loadConfig } from '../../core/node/config/load.ts'
 import type { Connection } from '../../gateways/host/connection.ts'
 import type { Protocol } from '../../gateways/host/protocol.ts'
 import { planServices } from '../../gateways/services.ts'

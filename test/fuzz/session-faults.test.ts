@@ -7,6 +7,7 @@ import { createBroker } from '../../core/embedded/index.ts'
 import { BusChannel } from '../../gateways/bus/bus-channel.ts'
 import { BlockOutbox } from '../../gateways/host/outbox.ts'
 import { Subscribing } from '../../gateways/mqtt/session/subscribing.ts'
+import { isNightly } from '../support/nightly.ts'
 import { Client, encodeSteps } from './input.ts'
 import { Player, SessionFault } from './player.ts'
 import { seeds, steps } from './seeds.ts'
@@ -15,11 +16,9 @@ const player = await Player.create()
 afterAll(() => player.close())
 const inputs = seeds()
 
-/** With WARREN_TEST_ALL_FAULTS=1, faults are injected into all conversations. */
+/** At night, faults are injected into all conversations. */
 const names = [...inputs.keys()].filter((name) =>
-  process.env['WARREN_TEST_ALL_FAULTS']
-    ? !/pipelined|with-login/.test(name)
-    : /^(\w+)-to-\1$/.test(name),
+  isNightly ? !/pipelined|with-login/.test(name) : /^(\w+)-to-\1$/.test(name),
 )
 
 /** Makes a method throw when `countdown` reaches 0. */

@@ -17,9 +17,13 @@ export interface Restartable {
   restart(signal: 'SIGKILL' | 'SIGTERM', meanwhile?: () => Promise<void>): Promise<void>
 }
 
-export async function restartableWarren(name: string, listen: string[]): Promise<Restartable> {
+export async function restartableWarren(
+  name: string,
+  listen: string[],
+  more: readonly string[] = [],
+): Promise<Restartable> {
   const dataDir = mkdtempSync(join(tmpdir(), 'warren-links-'))
-  const start = () => startWarren({ dataDir, listen, settings: [`cluster_name=${name}`] })
+  const start = () => startWarren({ dataDir, listen, settings: [`cluster_name=${name}`, ...more] })
   const node: Restartable = {
     broker: await start(),
     async restart(signal, meanwhile) {

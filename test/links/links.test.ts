@@ -37,6 +37,9 @@ beforeAll(async () => {
   const near = [
     'cluster_name=near',
     'shards=2',
+    `amqp10_client.ssl_options.cacertfile=${certificates.caFile}`,
+    `amqp_client.ssl_options.certfile=${dirname(certificates.caFile)}/client.pem`,
+    `amqp_client.ssl_options.keyfile=${dirname(certificates.caFile)}/client.key`,
     'shovel.static.fixed.src_uri=amqp://guest:guest@',
     'shovel.static.fixed.src_queue=from',
     'shovel.static.fixed.dest_uri=amqp://',
@@ -161,7 +164,7 @@ describe('shovels', () => {
       })
     await Promise.all(numbered(12).map(tryOut))
     await expect
-      .poll(async () => (await near.api.get('/auth/throttled')).body.items, { timeout: 20_000 })
+      .poll(async () => (await near.api.get('/auth/throttled')).body.items)
       .toMatchObject([{ address: `links to ${near.vhost}`, user: name }])
   })
 
@@ -251,6 +254,26 @@ describe('shovels', () => {
     await shovel(near, { 'dest-uri': uris, 'dest-queue': 'to' })
     expect(await far.texts('to', 1)).toEqual(['m'])
   })
+
+  it.each([
+    [
+      'amqp091',
+      'dest-queue',
+      'to',
+      () => `cacertfile=${certificates.caFile}&auth_mechanism=external`,
+    ],
+    ['amqp10', 'dest-address', '/queues/to', (vhost: string) => `hostname=vhost:${vhost}`],
+  ])(
+    'take the TLS options that a URI of %s lacks from the settings',
+    async (protocol, key, to, query) => {
+      const [near, far] = await sitesOf(pair)
+      const login = protocol === 'amqp10' ? 'guest:guest' : 'nobody'
+      const uri = `amqps://${login}@127.0.0.1:${brokers[1].portOf('amqp/ssl')}/${far.vhost}?${query(far.vhost)}`
+      await Promise.all([near.fill('from', ['m']), far.fill('to')])
+      await shovel(near, { 'dest-protocol': protocol, 'dest-uri': uri, [key]: to })
+      expect(await far.texts('to', 1)).toEqual(['m'])
+    },
+  )
 
   it('notice a connection that has gone silent', async () => {
     const [near, far] = await sitesOf(pair)

@@ -205,9 +205,9 @@ function inFederation(pair: Pair): void {
       ['federation-upstream-set', 'set', "whose upstream 'hub'"],
     ] as const) {
       await near.setPolicy('^x$', { [key]: name })
-      await expect.poll(problems, { timeout: 20_000 }).toEqual([expect.stringContaining(text)])
+      await expect.poll(problems).toEqual([expect.stringContaining(text)])
     }
     await near.set('federation-upstream', 'hub', { uri: far.uri })
-    await expect.poll(problems, { timeout: 20_000 }).toEqual([])
+    await expect.poll(problems).toEqual([])
   })
 }

@@ -152,9 +152,7 @@ describe.skipIf(program === '')('mosquitto', () => {
     }
     const states = async (): Promise<unknown> =>
       (await new HttpApi(broker).get('/mqtt-bridges')).body
-    await expect
-      .poll(states, { timeout: 30_000 })
-      .toMatchObject([{ state: 'running' }, { state: 'running' }])
+    await expect.poll(states).toMatchObject([{ state: 'running' }, { state: 'running' }])
     const far = await clients.connect({}, uri)
     await far.client.subscribeAsync('back/a', { qos: 1 })
     const payloads = numbered(6000)
@@ -165,5 +163,5 @@ describe.skipIf(program === '')('mosquitto', () => {
       broker = await data.start({ listen })
     }
     expect(await until(far, '5999')).toEqual(payloads)
-  }, 240_000)
+  })
 })

@@ -1,4 +1,4 @@
-// Every kind of link with a real RabbitMQ at the other end, in both directions: `npm run test:links`. It
+// Every kind of link with a real RabbitMQ at the other end, in both directions: `.ci/nightly links`. It
 // starts a RabbitMQ as the benchmarks do (bench/peers/rabbitmq.ts says how to get one), and needs jq.
 
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
@@ -7,11 +7,11 @@ import { findRabbitmq, startRabbitmq } from '../../bench/peers/rabbitmq.ts'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients } from '../support/clients.ts'
+import { isNightly } from '../support/nightly.ts'
 import { federationOfAnyBroker, ringsOfAnyBroker, shovelsOfAnyBroker } from './any-broker.ts'
 import { restartableWarren, surviveFaults } from './faults.ts'
 import { linksLoseNothing } from './losses.ts'
-import { followMigrationGuide } from './migration.ts'
-import { isLongForm, Site } from './site.ts'
+import { Site } from './site.ts'
 import { shovelsFromStreams } from './stream-sources.ts'
 
 function startPeer(hasPlugins: boolean): Promise<Peer> {
@@ -20,7 +20,7 @@ function startPeer(hasPlugins: boolean): Promise<Peer> {
   return startRabbitmq(installation, hasPlugins)
 }
 
-describe.runIf(isLongForm)('with RabbitMQ', { timeout: 300_000 }, () => {
+describe.runIf(isNightly)('with RabbitMQ', () => {
   let peer: Peer
   let rabbit: Broker
   let warren: Broker
@@ -36,7 +36,7 @@ describe.runIf(isLongForm)('with RabbitMQ', { timeout: 300_000 }, () => {
       process: undefined,
       stop: () => peer.stop(),
     }
-  }, 120_000)
+  })
   afterAll(() => Promise.all([warren?.stop(), peer?.stop()]))
 
   describe('links of Warren', () => {
@@ -67,8 +67,6 @@ describe.runIf(isLongForm)('with RabbitMQ', { timeout: 300_000 }, () => {
     channel.publish('amq.fanout', '', Buffer.from('new'))
     expect(await near.texts('q', 1)).toEqual(['new'])
   })
-
-  it('the migration guide loses no message', () => followMigrationGuide(rabbit, warren))
 
   it('links lose nothing in crashes of either broker', async () => {
     const far = { broker: rabbit, restart: async () => void (await peer.restart()) }

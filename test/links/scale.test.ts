@@ -1,14 +1,15 @@
-// Many links and large messages. It is a part of `npm run test:links`.
+// Many links and large messages. It is a part of `.ci/nightly links`.
 
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
+import { isNightly } from '../support/nightly.ts'
 import { eventually } from '../support/wait.ts'
 import { sitesOf } from './any-broker.ts'
-import { isLongForm, numbered } from './site.ts'
+import { numbered } from './site.ts'
 
-describe.runIf(isLongForm)('links at scale', { timeout: 300_000 }, () => {
+describe.runIf(isNightly)('links at scale', () => {
   let brokers: [Broker, Broker]
 
   beforeAll(async () => {

@@ -9,9 +9,6 @@ import type { ApiAnswer } from '../support/http-api.ts'
 import { HttpApi } from '../support/http-api.ts'
 import { eventually } from '../support/wait.ts'
 
-/** Whether the tests run by `npm run test:links`, and not as a part of `npm test`. */
-export const isLongForm: boolean = process.env['npm_lifecycle_event'] === 'test:links'
-
 type Json = ApiAnswer['body']
 
 export class Site {
@@ -75,7 +72,7 @@ export class Site {
       list = (await this.api.get(`/${kind}/${this.vhost}`)).body
       return list
     }
-    await expect.poll(read, { timeout: 20_000, interval: 25 }).toMatchObject(like)
+    await expect.poll(read, { interval: 25 }).toMatchObject(like)
     return list
   }
 
@@ -121,7 +118,7 @@ export class Site {
       const { body } = await this.api.get(`/exchanges/${this.vhost}/${exchange}/bindings/source`)
       return body.map?.((binding: Json) => binding.routing_key).sort()
     }
-    await expect.poll(read, { timeout: 20_000, interval: 25 }).toEqual(keys)
+    await expect.poll(read, { interval: 25 }).toEqual(keys)
   }
 }
 

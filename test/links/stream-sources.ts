@@ -139,16 +139,12 @@ export async function streamShovel(
 }
 
 function restarts(pair: Pair): void {
-  it('a shovel skips nothing of a stream when its broker restarts', {
-    timeout: 60_000,
-  }, async () => {
+  it('a shovel skips nothing of a stream when its broker restarts', async () => {
     const near = await restartableWarren('near', ['http'])
     const far = await Site.on(pair()[1])
     const api = () => new HttpApi(near.broker)
     const both = (like: object) =>
-      expect
-        .poll(async () => (await api().get('/shovels')).body, { timeout: 20_000 })
-        .toMatchObject([like, like])
+      expect.poll(async () => (await api().get('/shovels')).body).toMatchObject([like, like])
     const publish = async (...bodies: string[]): Promise<void> => {
       for (const body of bodies) for (const each of protocols) await far.publish('', each, [body])
     }

@@ -6,8 +6,8 @@ const config: ViteUserConfig = {
   root,
   test: {
     include: ['test/package/*.check.ts'],
-    testTimeout: 240_000,
-    hookTimeout: 240_000,
+    testTimeout: 600_000,
+    hookTimeout: 600_000,
     reporters: ['verbose'],
   },
 }

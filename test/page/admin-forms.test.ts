@@ -268,12 +268,11 @@ describePage(
           .locator('tbody')
           .getByText(/^(running|paused|no consumer|prefetch full)$/)
           .allTextContents()
-      const patience = { timeout: 20_000 }
       await press(page, 'State')
-      await expect.poll(states, patience).toEqual(['no consumer', 'paused', 'running'])
+      await expect.poll(states).toEqual(['no consumer', 'paused', 'running'])
       await use().go(page, 'channels')
       await press(page, 'State')
-      await expect.poll(states, patience).toEqual(['prefetch full', 'running'])
+      await expect.poll(states).toEqual(['prefetch full', 'running'])
       for (const queue of queues) await idle.deleteQueue(queue)
     })
   },

@@ -1,10 +1,11 @@
 // The login of the page by a client certificate.
 
 import { expect, it, onTestFinished } from 'vitest'
-import { chromiumPath, connectBrowser } from '../support/browser-pool.ts'
+import { connectBrowser } from '../support/browser-pool.ts'
 import { makeCertificates } from '../support/certificates.ts'
 import { createBroker } from '../support/embedded.ts'
 import { freePort } from '../support/free-port.ts'
+import { chromiumPath } from '../support/tools.ts'
 
 it.runIf(chromiumPath)(
   'a certificate logs in, and the form of a link reads it without its secret',

@@ -1,7 +1,8 @@
-// The dialogs that delete an exchange, a queue, a binding or a virtual host: what they tell, and what they hit.
+// The dialogs that delete an exchange, a queue, its messages, a binding or a virtual host: what they tell, and what they hit.
 
 import type { Page } from 'playwright-core'
 import { expect, it } from 'vitest'
+import { send } from '../support/clients.ts'
 import { describePage } from '../support/page.ts'
 
 describePage('deletions on the management page', (use) => {
@@ -52,6 +53,37 @@ describePage('deletions on the management page', (use) => {
     }
     await use().check(page, 'delete-exchange')
     await api.delete(`/policies/%2F/${ruled}`)
+  })
+
+  it('tell what a lower limit drops before a queue is changed, and who is still let in', async () => {
+    const { api, clients } = use()
+    const channel = await clients.confirmChannel()
+    const queue = clients.name('orders')
+    await channel.assertQueue(queue, { maxLength: 10, maxPriority: 5 })
+    send(channel, queue, 'a', 'b', 'c')
+    await channel.waitForConfirms()
+    const path = `queues/%2F/${queue}`
+    const page = await use().open(path)
+    const dialog = page.getByRole('dialog')
+    const press = (name: string) => page.getByRole('button', { name, exact: true }).click()
+    await press('Change')
+    await dialog.getByLabel('Type').first().selectOption('quorum')
+    await dialog.getByLabel('Value').first().fill('1')
+    await dialog.getByRole('button', { name: 'Remove' }).last().click()
+    await use().check(page, 'change-queue')
+    await press('Preview')
+    await dialog.getByText('2 of the 3 waiting messages are dropped').waitFor()
+    await use().check(page, 'change-queue-preview')
+    expect((await api.get(`/${path}`)).body.type).toBe('classic')
+    await press('Change the queue')
+    await page.getByText('with its earlier arguments are let in').waitFor()
+    const wanted = { 'x-max-length': 1, 'x-queue-type': 'quorum' }
+    expect((await api.get(`/${path}`)).body.arguments).toEqual(wanted)
+    await dialog.waitFor({ state: 'detached' })
+    await use().check(page, 'changed-queue')
+    await press('Forget them')
+    await dialog.getByRole('button', { name: 'Forget them' }).click()
+    await page.getByText('with its earlier arguments are let in').waitFor({ state: 'detached' })
   })
 
   it('spare a later exchange of the same name', async () => {

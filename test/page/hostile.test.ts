@@ -155,7 +155,7 @@ describePage(
       await api.delete(`/vhosts/${path}`)
       await api.delete(`/users/${path}`)
       await api.delete(`/global-parameters/${path}`)
-    }, 240_000)
+    })
 
     it('do not lead to another object if they are dots', async () => {
       const page = await use().open('queues/%2F/.')

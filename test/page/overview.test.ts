@@ -5,7 +5,7 @@ import { memberJson } from '../../gateways/http/cluster.ts'
 import { Site } from '../links/site.ts'
 import { addAccount } from '../support/api-accounts.ts'
 import { describePage } from '../support/page.ts'
-import { eventually, PATIENCE_MS } from '../support/wait.ts'
+import { eventually } from '../support/wait.ts'
 
 describePage('the overview on the management page', (use) => {
   it('says what is wrong, and does what helps', async () => {
@@ -25,7 +25,7 @@ describePage('the overview on the management page', (use) => {
     await eventually('the queue runs', async () => {
       return (await api.get(`/queues/%2F/${name}`)).body.state === 'running'
     })
-    await expect.poll(() => problem.allTextContents(), { timeout: PATIENCE_MS }).toEqual([])
+    await expect.poll(() => problem.allTextContents()).toEqual([])
   })
 
   it('counts the chosen virtual host, which the next user does not inherit', async () => {

@@ -9,7 +9,7 @@ import { chromium } from 'playwright-core'
 import '../support/register-typescript.js'
 
 const { startNode } = await import('../support/broker.ts')
-const { chromiumPath } = await import('../support/browser-pool.ts')
+const { chromiumPath } = await import('../support/tools.ts')
 
 const broker = await startNode({ listen: ['http'], settings: ['cluster_name=warren@shop'] })
 
@@ -54,7 +54,7 @@ async function photograph(name, address, colorScheme) {
   await page.locator('input[type=password]').fill('guest')
   await page.keyboard.press('Enter')
   await pause(120_000)
-  const picture = new URL(`../../gateways/http/page/pictures/${name}.png`, import.meta.url)
+  const picture = new URL(`../../docs/pictures/${name}.png`, import.meta.url)
   await page.screenshot({ path: fileURLToPath(picture) })
 }
 

@@ -1,7 +1,7 @@
 // Streams on the management page.
 
 import { expect, it } from 'vitest'
-import { consume, send } from '../support/clients.ts'
+import { consume, drain, send } from '../support/clients.ts'
 import { describePage } from '../support/page.ts'
 
 describePage('streams on the management page', (use) => {
@@ -90,6 +90,44 @@ describePage('streams on the management page', (use) => {
     expect(await (await consume(channel, name, { arguments: args })).bodies(1)).toEqual([
       'event 0.',
     ])
+  })
+
+  it('are replayed, with progress and a way to stop', async () => {
+    const { channel, name } = await filled(2000)
+    const { queue } = await channel.assertQueue(use().clients.name('again'))
+    const page = await use().open(`queues/%2F/${name}`)
+    const dialog = page.getByRole('dialog')
+    const start = () => dialog.getByRole('button', { name: 'Replay' }).click()
+    await page.getByRole('button', { name: 'Replay' }).click()
+    await dialog.getByLabel('From', { exact: true }).selectOption('offset')
+    await dialog.getByLabel('Up to and including').selectOption('offset')
+    const offsets = dialog.getByLabel('Offset', { exact: true })
+    await offsets.first().fill('5')
+    await offsets.last().fill('2000')
+    await dialog.getByLabel('To queue').fill(queue)
+    await use().check(page, 'stream-replay')
+    await start()
+    await dialog.getByText('the stream has the offsets 0 to 1999').waitFor()
+    use().expectComplaint('400')
+    await offsets.last().fill('7')
+    await start()
+    await page.getByText('Done: 3 messages replayed.').waitFor()
+    expect(await drain(channel, queue)).toEqual(['event 5.', 'event 6.', 'event 7.'])
+
+    await page.getByRole('button', { name: 'Replay' }).click()
+    await dialog.getByLabel('From', { exact: true }).selectOption('time')
+    await dialog.getByLabel('Time, in your zone').fill('2020-01-01T00:00')
+    await dialog.getByLabel('Copy to').selectOption('exchange')
+    await dialog.getByLabel('To exchange').fill('amq.default')
+    await dialog.getByLabel('Routing key').fill(queue)
+    await dialog.getByLabel('Messages a second').fill('5')
+    await start()
+    await page.getByText(/Under way: [1-9].* replayed/).waitFor()
+    await page.getByRole('button', { name: 'Stop' }).click()
+    const stopped = await page.getByText(/^Stopped: /).innerText()
+    const { length } = await drain(channel, queue)
+    expect(stopped).toContain(`The rest of the range is from offset ${length} to 1999.`)
+    await use().photograph(page, 'stream-replay-stopped')
   })
 
   it('show hostile names of consumers and of delayed messages as text', async () => {

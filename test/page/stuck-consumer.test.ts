@@ -24,7 +24,7 @@ describePage(
       const load = setInterval(() => other.sendToQueue(queue, Buffer.from('x')), 20)
       onTestFinished(() => clearInterval(load))
       const isLong = async () => (await other.checkQueue(queue)).messageCount > 1050
-      await eventually('the queue is long', isLong, 90_000)
+      await eventually('the queue is long', isLong)
 
       const page = await use().open()
       await page.locator('.problems, .all-well').waitFor()
@@ -40,7 +40,7 @@ describePage(
       await page.locator('dialog [type=submit]').click()
       await closed
       await page.getByText('All is well').waitFor()
-    }, 120_000)
+    })
   },
   { alone: true },
 )

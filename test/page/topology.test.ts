@@ -4,7 +4,7 @@ import type { Locator, Page } from 'playwright-core'
 import { expect, it, onTestFinished } from 'vitest'
 import { MqttClients } from '../support/mqtt-clients.ts'
 import { describePage } from '../support/page.ts'
-import { eventually, PATIENCE_MS } from '../support/wait.ts'
+import { eventually } from '../support/wait.ts'
 
 function stepsOn(page: Page): Locator {
   return page.getByRole('list', { name: 'Steps of the message' }).getByRole('listitem')
@@ -14,9 +14,7 @@ function stepsOn(page: Page): Locator {
 function expectQueues(page: Page, queues: readonly string[]): Promise<void> {
   const getters = stepsOn(page).filter({ has: page.getByText('gets it', { exact: true }) })
   return expect
-    .poll(async () => (await getters.getByRole('link').allTextContents()).sort(), {
-      timeout: PATIENCE_MS,
-    })
+    .poll(async () => (await getters.getByRole('link').allTextContents()).sort())
     .toEqual(queues.toSorted())
 }
 

@@ -57,6 +57,34 @@ describePage('virtual hosts on the management page', (use) => {
     expect((await api.get(path)).status).toBe(404)
   })
 
+  it('are not asked about while they are deleted', async () => {
+    const { api, clients } = use()
+    const name = clients.name('going')
+    await api.put(`/vhosts/${name}`, {})
+    const page = await use().open(`vhosts/${name}`)
+    const isCount = ({ pathname }: URL) => pathname === `/api/queues/${name}`
+    await page.route(isCount, () => {})
+    const givenUp = page.waitForEvent('requestfailed', (asked) => isCount(new URL(asked.url())))
+    await page.route(/\?mark=/, (route) => givenUp.then(() => route.continue()))
+    await page.getByRole('button', { name: 'Delete', exact: true }).click()
+    await page.getByLabel(/^Type/).fill(name)
+    await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
+    await page.getByRole('heading', { name: 'Virtual Hosts' }).waitFor()
+    expect((await api.get(`/vhosts/${name}`)).status).toBe(404)
+  })
+
+  it('stay as they are shown once the page is paused', async () => {
+    const page = await use().open('vhosts/%2F')
+    await page.getByRole('heading', { name: 'About' }).waitFor()
+    const isVhost = ({ pathname }: URL) => pathname === '/api/vhosts/%2F'
+    const held = Promise.withResolvers<void>()
+    await page.route(isVhost, () => held.resolve())
+    await held.promise
+    const givenUp = page.waitForEvent('requestfailed', (asked) => isVhost(new URL(asked.url())))
+    await page.getByText('● Live').click()
+    expect((await givenUp).failure()?.errorText).toBe('net::ERR_ABORTED')
+  })
+
   it('have limits that are listed with those of users', async () => {
     const { api, clients } = use()
     const name = clients.name('limited')

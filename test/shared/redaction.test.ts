@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { loadConfig } from '../../core/config/load.ts'
-import { renderEffective } from '../../core/config/render-docs.ts'
+import { loadConfig } from '../../core/node/config/load.ts'
+import { renderEffective } from '../../core/node/config/render-docs.ts'
 import { effectiveText } from '../../shared/config/effective-text.ts'
 import { parseFileText } from '../../shared/definitions/file-text.ts'
 import { withoutPasswords } from '../../shared/links/uri.ts'

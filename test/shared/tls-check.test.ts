@@ -1,6 +1,6 @@
 import { createSecureContext } from 'node:tls'
 import { expect, test } from 'vitest'
-import { loadConfig } from '../../core/config/load.ts'
+import { loadConfig } from '../../core/node/config/load.ts'
 import { findTlsFileProblem } from '../../shared/tls-check.ts'
 import { makeCertificates } from '../support/certificates.ts'
 

@@ -1,8 +1,8 @@
 import { setImmediate as immediate } from 'node:timers/promises'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { inTurns } from '../../../gateways/http/turns.ts'
-import { sortGradually } from '../../../shared/gradual.ts'
+import { sortGradually } from '../../shared/gradual.ts'
+import { inTurns, nextTurn, RoundBudget } from '../../shared/turns.ts'
 
 test('steps sort as toSorted does, and keep equal items in their order', async () => {
   const items = fc.array(fc.nat(50), { maxLength: 2000, size: 'max' })
@@ -35,4 +35,20 @@ test('others are served while long work is under way', async () => {
   }
   expect(await result).toBe('done')
   expect(turns).toBeGreaterThan(2)
+})
+
+test('of those who wait for a turn, one goes on in each round', async () => {
+  const served: string[] = []
+  for (const name of 'abc') void nextTurn().then(() => served.push(name))
+  for (const name of 'abc') {
+    await immediate()
+    expect(served.splice(0)).toEqual([name])
+  }
+})
+
+test('steps go on although those before them took none, as sockets that have closed', async () => {
+  const budget = new RoundBudget(4)
+  while (budget.take());
+  for (let i = 0; i < 20; i++) budget.wait(() => {})
+  await new Promise<void>((resolve) => budget.run(resolve))
 })

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util'
 import { answerHelp } from '../../bench/runner/help.ts'
-import { Member } from '../../core/cluster/member.ts'
+import { Member } from '../../core/cluster/rules/member.ts'
 import type { FailoverPlan } from './failover/failover-run.ts'
 import { faultsPerRun, runFailover, workloadNames } from './failover/failover-run.ts'
 import { runFeed } from './feed/feed-run.ts'

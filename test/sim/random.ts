@@ -29,6 +29,11 @@ export class Random {
     return this.next() < probability * 2 ** 32
   }
 
+  shuffled<T>(list: readonly T[]): T[] {
+    const left = [...list]
+    return list.flatMap(() => left.splice(this.below(left.length), 1))
+  }
+
   pick<T>(list: readonly T[]): T | undefined {
     return list[this.below(Math.max(1, list.length))]
   }

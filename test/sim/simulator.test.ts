@@ -13,7 +13,7 @@ function runSeeds(count: number, run: (seed: number) => number): void {
   const perTest = 10
   for (let from = first; from < first + (only === undefined ? count : 1); from += perTest) {
     const to = only === undefined ? from + perTest : from + 1
-    test(`seeds ${from} to ${to - 1}`, { timeout: 60_000 }, () => {
+    test(`seeds ${from} to ${to - 1}`, () => {
       let done = 0
       for (let seed = from; seed < to; seed++) done += run(seed)
       expect(done).toBeGreaterThan(0)

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { AuditLog } from '../../core/supervisor/audit-log.ts'
+import { AuditLog } from '../../core/node/logging/audit-log.ts'
 import { createLog } from '../../shared/log.ts'
 
 test('a full disk is reported once, leaves only whole lines, and its losses are counted', () => {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { startWarren } from '../support/broker.ts'
 import { HttpApi } from '../support/http-api.ts'
 
-// core/registry/metadata-port.ts says why this matters.
+// core/shard/registry/metadata-port.ts says why this matters.
 test('declarations and MQTT sessions do not make V8 check every access to a typed array', async () => {
   const broker = await startWarren({
     listen: ['mqtt', 'http'],

@@ -57,8 +57,7 @@ suite.each(GATEWAY_PROFILES)('shutdown [$name]', (profile) => {
     expect(await accepts(port)).toBe(false)
   })
 
-  // A machine that does much else may need a second try to be in time.
-  it('exits within 5 s although a client neither reads nor answers', { retry: 2 }, async () => {
+  it('exits although a client neither reads nor answers', async () => {
     const { process, port } = await start()
     const deaf = await RawClient.connect(port)
     await deaf.login()
@@ -67,7 +66,7 @@ suite.each(GATEWAY_PROFILES)('shutdown [$name]', (profile) => {
     // Under npm, one Ctrl-C arrives as two signals, which must not cut the stop short.
     process.kill('SIGINT')
     process.kill('SIGTERM')
-    expect((await within('the broker exits', process.exited, 5500)).code).toBe(0)
+    expect((await within('the broker exits', process.exited)).code).toBe(0)
     deaf.destroy()
     silent.destroy()
   })

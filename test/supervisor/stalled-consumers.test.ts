@@ -9,7 +9,6 @@ import { eventually } from '../support/wait.ts'
 
 test.skipIf(externalBroker())(
   'consumers that fill its memory are closed, and other clients go on',
-  { timeout: 240_000 },
   async () => {
     const broker = await startWarren({
       settings: [

@@ -2,8 +2,7 @@
 
 import { createRequire } from 'node:module'
 
-const { load } = createRequire(import.meta.url)('../../dist/shared/load-bundle.cjs')
-const { start } = load('core/cli/node-commands.cjs')
+const { start } = createRequire(import.meta.url)('../../dist/core/cli/node-commands.cjs')
 const [dataDir, ...set] = process.argv.slice(2)
 const node = await start({ dataDir, set })
 process.on('message', async ({ request, command }) => {

@@ -11,7 +11,7 @@ import type {
   Performative,
 } from '../../gateways/amqp10/codec/spec.ts'
 import type { AmqpMap, AmqpValue } from '../../shared/amqp10/value.ts'
-import { bool, map, NULL, symbol, ulong, utf8 } from '../../shared/amqp10/value.ts'
+import { bool, map, NULL, symbol, uint, ulong, utf8 } from '../../shared/amqp10/value.ts'
 import { ValueReader } from '../../shared/amqp10/value-reader.ts'
 import { encodeValue } from '../../shared/amqp10/value-writer.ts'
 import { Writer } from '../../shared/bytes/writer.ts'
@@ -307,6 +307,13 @@ export function readFrame(bytes: Buffer): Frame {
 }
 
 const paired: AmqpMap = [[symbol('paired'), bool(true)]]
+
+/** The open of a client that wants to be the only one of its container. `policy` 1 closes an earlier one. */
+export function soleOpen(containerId: string, policy?: 0 | 1): CompositeFields<'open'> {
+  const properties: AmqpMap =
+    policy === undefined ? [] : [[symbol('sole-connection-enforcement-policy'), uint(policy)]]
+  return { containerId, desiredCapabilities: ['sole-connection-for-container'], properties }
+}
 
 /** A frame of one performative, and the payload behind it. */
 export function frameBytes<K extends CompositeKind>(

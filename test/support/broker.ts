@@ -19,6 +19,7 @@ import type {
 } from '../../shared/bus/commands.ts'
 import { freePort } from './free-port.ts'
 import { amqpOnly, announcedPorts, freeListener } from './listeners.ts'
+import { natsServer } from './tools.ts'
 import { eventually, PATIENCE_MS, within } from './wait.ts'
 
 /** A broker that tests can connect to. */
@@ -111,7 +112,7 @@ export function startWarren(options: StartOptions = {}): Promise<Broker> {
   return throughCluster ? startFollower(options) : startNode(options)
 }
 
-/** Set by `npm run test:cluster`: each broker is a cluster, whose clients connect to a follower. */
+/** Set by `.ci/nightly follower`: each broker is a cluster, whose clients connect to a follower. */
 export const throughCluster: boolean = process.env['WARREN_TEST_CLUSTER'] !== undefined
 
 /** With CLUSTER_LEADERS=3, each cluster of a test has so many groups of shards. */
@@ -127,14 +128,14 @@ async function startFollower(options: StartOptions): Promise<Broker> {
   const settings = [
     `cluster.nodes=${names}`,
     `cluster.secret=secret of ${folder}`,
-    `cluster.nats_server=${process.env['NATS_SERVER'] ?? 'nats-server'}`,
+    `cluster.nats_server=${natsServer}`,
     'cluster.failure_timeout=10s',
     // A standby would start in the middle of a test that measures the memory of the follower.
     'cluster.standby=false',
     ...leadersSetting,
     ...(options.settings ?? []),
   ]
-  const { signalNatsServer } = await import('../../core/feed/nats-server.ts')
+  const { signalNatsServer } = await import('../../core/cluster/nats/nats-server.ts')
   const killServers = (): void => {
     for (const name of names) signalNatsServer(join(folder, name, 'nats'), 'SIGKILL')
   }

@@ -1,29 +1,19 @@
 // One Chromium for all test files: vitest's main process starts it when the first file asks, and each test
-// has pages of its own in it. WARREN_TEST_CHROMIUM names one that is elsewhere.
+// has pages of its own in it.
 
-import { existsSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
 import { connect, createServer } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import type { Browser, BrowserServer } from 'playwright-core'
 import { inject } from 'vitest'
 import type { TestProject } from 'vitest/node'
+import { chromiumPath } from './tools.ts'
 
 declare module 'vitest' {
   interface ProvidedContext {
     browserPoolPort: number
   }
 }
-
-/** Undefined where there is none: tests that need it are skipped. */
-export const chromiumPath: string | undefined = [
-  process.env['WARREN_TEST_CHROMIUM'] ?? '',
-  // The same engine without the browser's own user interface, which costs more than the page.
-  '/usr/bin/chromium-headless-shell',
-  '/usr/bin/chromium',
-  '/usr/bin/chromium-browser',
-  '/usr/bin/google-chrome',
-].find((path) => path !== '' && existsSync(path))
 
 /** Vitest's global set-up: whoever connects is told where the browser is. */
 export async function setup(project: TestProject): Promise<() => Promise<void>> {

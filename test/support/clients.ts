@@ -126,6 +126,16 @@ export class Clients {
     await connection.close()
   }
 
+  /** Waits until the broker's own timers have seen this time pass: a message with that time to live has expired. */
+  async outlast(durationMs: number): Promise<void> {
+    const channel = await this.confirmChannel()
+    const { queue } = await channel.assertQueue('', { exclusive: true, messageTtl: durationMs })
+    send(channel, queue, 'witness')
+    await channel.waitForConfirms()
+    const hasExpired = async () => (await channel.checkQueue(queue)).messageCount === 0
+    await eventually(`${durationMs} ms pass in the broker`, hasExpired)
+  }
+
   /** Closes what a test has opened and deletes what it has named. */
   async tidy(): Promise<void> {
     const open = this.#open

@@ -7,7 +7,7 @@ import { Duplex } from 'node:stream'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import type { ConnectionOptions, SecureVersion } from 'node:tls'
 import { connect } from 'node:tls'
-import { expandLabel } from '../../gateways/host/tls-records.ts'
+import { expandLabel } from '../../gateways/host/tls/tls-records.ts'
 
 /** A stream for a TLS client that reads from `socket`, and leaves to `write` what becomes of its own bytes. */
 export function tapped(

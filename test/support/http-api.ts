@@ -36,6 +36,10 @@ export class HttpApi {
     return this.send('POST', path, body)
   }
 
+  patch(path: string, body: unknown): Promise<ApiAnswer> {
+    return this.send('PATCH', path, body)
+  }
+
   delete(path: string): Promise<ApiAnswer> {
     return this.send('DELETE', path)
   }

@@ -4,12 +4,16 @@ import { serviceListeners } from '../../shared/config/services.ts'
 
 const rows = Object.values(serviceListeners).flat()
 
-/** Environment of a broker that listens nowhere but where flags say so. */
-export const amqpOnly: Readonly<Record<string, string>> = Object.fromEntries(
-  rows
+/**
+ * Environment of a broker that listens nowhere but where flags say so. It has one thread for AMQP on any machine, since
+ * tests reach limits that each thread counts.
+ */
+export const amqpOnly: Readonly<Record<string, string>> = Object.fromEntries([
+  ['WARREN_GATEWAYS_AMQP_WORKERS', '1'],
+  ...rows
     .filter(({ key }) => key !== 'listeners.tcp')
     .map(({ key }) => [`WARREN_${key.toUpperCase().replaceAll('.', '_')}`, 'none']),
-)
+])
 
 /** The setting that opens the listener of `protocol` (`stomp`, `http/web-stomp`) on a free port. */
 export function freeListener(protocol: string): string {

@@ -25,7 +25,7 @@ export const mqttProfiles = [
     settings: ['shards=1'],
   },
   {
-    title: '3 shards, process',
+    title: '3 shards',
     shards: 3,
     settings: ['shards=3', 'gateways.mqtt.isolation=process'],
   },
@@ -81,9 +81,9 @@ export class MqttClients {
       client.once('close', () => reject(new Error('closed before CONNACK')))
     })
     client.on('error', () => undefined)
-    const connack = await within('the broker accepts the client', connected, 20_000)
+    const connack = await within('the broker accepts the client', connected)
     const got = async (count: number): Promise<string[]> => {
-      await eventually(`${count} messages`, () => inbox.length >= count, 15_000)
+      await eventually(`${count} messages`, () => inbox.length >= count)
       return inbox.map(describe)
     }
     return { client, connack, inbox, got }
@@ -185,13 +185,13 @@ export class RawMqtt {
   /** Waits for a packet of that kind and takes it out. */
   async packet<K extends Packet['cmd']>(cmd: K): Promise<Extract<Packet, { cmd: K }>> {
     const find = (): number => this.packets.findIndex((each) => each.cmd === cmd)
-    await eventually(`a ${cmd}`, () => find() >= 0 || this.closed, 15_000)
+    await eventually(`a ${cmd}`, () => find() >= 0 || this.closed)
     if (find() < 0) throw new Error(`closed without a ${cmd}`)
     return this.packets.splice(find(), 1)[0] as Extract<Packet, { cmd: K }>
   }
 
   async untilClosed(): Promise<void> {
-    await eventually('the broker closes the connection', () => this.closed, 15_000)
+    await eventually('the broker closes the connection', () => this.closed)
   }
 
   /** Reads no more. */

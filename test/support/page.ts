@@ -5,11 +5,12 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect } from 'vitest'
-import { chromiumPath, connectBrowser } from './browser-pool.ts'
+import { connectBrowser } from './browser-pool.ts'
 import type { Clients } from './clients.ts'
 import { HttpApi } from './http-api.ts'
 import type { BrokerOptions } from './profiles.ts'
 import { CORE_PROFILES, describeBrokers } from './profiles.ts'
+import { chromiumPath } from './tools.ts'
 import { PATIENCE_MS } from './wait.ts'
 
 const desktop = { width: 1280, height: 800 }
@@ -84,11 +85,16 @@ export class PageTest {
     })
     page.setDefaultTimeout(PATIENCE_MS)
     page.on('pageerror', (error) => this.complaints.push(String(error)))
+    const found = new Set<string>()
+    page.on('response', (response) => response.ok() && found.add(response.url()))
     page.on('console', (message) => {
+      const { url } = message.location()
       // A full browser looks for an icon of the icon.
-      if (message.location().url.endsWith('/favicon.ico')) return
+      if (url.endsWith('/favicon.ico')) return
+      // The page asks again every few seconds, and so may ask for what a test has just deleted.
+      if (found.has(url) && message.text().includes('404')) return
       if (message.type() === 'error' || message.type() === 'warning') {
-        this.complaints.push(`${message.text()} (${message.location().url})`)
+        this.complaints.push(`${message.text()} (${url})`)
       }
     })
     page.on('request', (request) => {
@@ -146,7 +152,7 @@ export class PageTest {
     await this.leave()
     await this.tab?.unrouteAll({ behavior: 'ignoreErrors' })
     this.complaints = []
-    expect(complaints).toEqual([])
+    expect(complaints, complaints.join('\n')).toEqual([])
   }
 }
 

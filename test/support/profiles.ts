@@ -2,7 +2,7 @@
 // isolation of its gateways must not show in what clients see.
 
 import { afterAll, afterEach, beforeAll, describe, it } from 'vitest'
-import { externalBroker, startWarren } from './broker.ts'
+import { externalBroker, startWarren, throughCluster } from './broker.ts'
 import type { BrokerLease } from './broker-pool.ts'
 import { leaseBroker } from './broker-pool.ts'
 import { Clients } from './clients.ts'
@@ -22,12 +22,20 @@ const gatewayProcess: Profile = {
 const selection: string | undefined = process.env['WARREN_TEST_PROFILES']
 
 /** `npm test` runs a suite on its first profile, and `npm run test:profiles` on the others. */
-function selected(profiles: readonly Profile[]): readonly Profile[] {
+function selected<T>(profiles: readonly T[]): readonly T[] {
   if (selection === 'all') return profiles
   return selection === 'others' ? profiles.slice(1) : profiles.slice(0, 1)
 }
 
-/** For most tests: a gateway that is a process has tests of its own, and the long form runs all there. */
+/**
+ * The same for a suite that starts its brokers itself. Its title has to name the profile as `describeBrokers` does,
+ * since `npm run test:profiles` finds suites by that.
+ */
+export function profilesToRun<T>(profiles: readonly T[]): readonly T[] {
+  return throughCluster ? profiles : selected(profiles)
+}
+
+/** For most tests: a gateway that is a process has tests of its own, and `.ci/nightly` runs all there. */
 export const PROFILES: readonly Profile[] =
   selection === 'all' ? [oneShard, threeShards, gatewayProcess] : [oneShard, threeShards]
 /** For what happens within a gateway: shards see nothing of it. */
@@ -40,7 +48,7 @@ export const EXTREME_PROFILES: readonly Profile[] = [threeShards, gatewayProcess
 // Where RabbitMQ 4.0.5 does not do what these tests ask for, which is the level of 4.3:
 // - its smallest frame is 4096 bytes, and it drops a connection whose tune-ok is out of bounds;
 // - it drops a connection for an unknown method or table type, and takes malformed properties and
-//   bodies that are too long (more in bad-input.test.ts);
+//   bodies that are too long (more in bad-input.long.test.ts);
 // - it keeps returns and no-ack deliveries for a client that does not read, without a bound;
 // - queue.declare of a passive kind needs no permission at all.
 // With the plugins for consistent-hash, random and sharding on, it passes everything else; users

@@ -2,12 +2,12 @@
 // moves unless it is told to, so a test decides who runs when.
 
 import { MemoryMetadata } from '../../core/embedded/storage/memory-metadata.ts'
-import type { TakeoverPlan } from '../../core/requests/takeover.ts'
+import { noStorage } from '../../core/model/log/storage.ts'
+import type { RegistryOp } from '../../core/model/topology/registry-op.ts'
+import type { TakeoverPlan } from '../../core/shard/requests/takeover.ts'
 import { Shard } from '../../core/shard/shard.ts'
-import { createRateMemory } from '../../core/state/publish-rates.ts'
-import { noStorage } from '../../core/state/storage.ts'
+import { createRateMemory } from '../../core/shard/state/publish-rates.ts'
 import type { MetadataStore } from '../../core/store/metadata/metadata-store.ts'
-import type { RegistryOp } from '../../core/topology/registry-op.ts'
 import type { ArenaMemory } from '../../shared/bus/arena.ts'
 import { Arena, createArena } from '../../shared/bus/arena.ts'
 import { createDoorbell, Doorbell } from '../../shared/bus/doorbell.ts'

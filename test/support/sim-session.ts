@@ -42,7 +42,8 @@ export class SimConnection {
     this.owed = new Array<number>(port.shardCount).fill(0)
     this.slot = port.connections.add({ onClosed: () => undefined })
     const op = { op: 'openConnection', connection: this.slot, owner, user: 'guest' } as const
-    const whole = { ...op, vhost: '/', window, convertsHeaders }
+    const protocol = convertsHeaders ? 'STOMP 1.2' : 'amqp091'
+    const whole = { ...op, vhost: '/', window, protocol } as const
     this.request(0, whole, () => {
       for (let shard = 1; shard < port.shardCount; shard++) port.notify(shard, whole)
       this.open = true

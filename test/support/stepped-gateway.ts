@@ -1,7 +1,6 @@
 // What the real connections of a gateway need around them, without sockets and with the clock of a test.
 
 import { BlockPool } from '../../gateways/host/block-pool.ts'
-import { BusyPoll } from '../../gateways/host/busy-poll.ts'
 import type { ConnectionOwner } from '../../gateways/host/connection.ts'
 import { Connection } from '../../gateways/host/connection.ts'
 import type {
@@ -11,6 +10,7 @@ import type {
   Peer,
   Protocol,
 } from '../../gateways/host/protocol.ts'
+import { BusyPoll } from '../../gateways/host/scheduling/busy-poll.ts'
 import { logFiles } from '../../gateways/host/stream-files.ts'
 import type { Transport } from '../../gateways/host/transport.ts'
 import { TurnLoop } from '../../gateways/host/turn-loop.ts'
@@ -34,7 +34,6 @@ const ignore = (): void => {}
 
 export class SteppedGateway implements ConnectionOwner {
   readonly busyPoll: BusyPoll = new BusyPoll(performance, 0, ignore)
-  readonly stormGate: ConnectionOwner['stormGate'] = { onInteractive: ignore }
   readonly loop: TurnLoop
   readonly pool: BlockPool = new BlockPool()
   readonly log: Log

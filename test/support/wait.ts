@@ -4,7 +4,7 @@ const FIRST_PAUSE_MS = 5
 /** Many conditions are requests to a broker. Asking all the time would take the processor from the broker. */
 const LONGEST_PAUSE_MS = 50
 /** A bound for what hangs, not for what is slow: other tests and programs may take most of the machine. */
-export const PATIENCE_MS = 30_000
+export const PATIENCE_MS = 90_000
 
 /** Waits until `condition` returns something true and returns it; fails after `timeoutMs`. */
 export async function eventually<T>(
@@ -34,7 +34,7 @@ export function within<T>(
   })
 }
 
-/** For things that must not happen: gives them this long to happen. */
+/** Only for time as an input, such as the pace of a load or the length of a fault. */
 export function pause(durationMs: number): Promise<void> {
   return new Promise((resolve) => {
     setTimeout(resolve, durationMs)

@@ -10,17 +10,9 @@ import type { Program } from '../support/program.ts'
 import { runProgram } from '../support/program.ts'
 import { filesBelow, root } from '../support/source-tree.ts'
 
-const pages = [
-  'README.md',
-  'core/queue/EXAMPLES.md',
-  'core/queue/DUPLICATES.md',
-  'core/guide/FIRST-MESSAGE.md',
-  'core',
-  'gateways',
-]
-  .flatMap((path) => (path.endsWith('.md') ? [path] : filesBelow(path, 'README.md')))
-  // Its example needs the installed package, so test/package/install.check.ts runs it.
-  .filter((path) => path !== 'core/embedded/README.md')
+const pages = ['README.md', ...filesBelow('docs', '.md')]
+  // The first needs the installed package (test/package/install.check.ts), and the second is a server.
+  .filter((path) => !['docs/start/testing.md', 'docs/messaging/webhooks.md'].includes(path))
 
 /** Usual port -> protocol, as the broker announces its listeners. */
 const protocols = {

@@ -1,5 +1,7 @@
 // Runs in Jest and in Vitest, with their globals.
 
+const { once } = require('node:events')
+const { createConnection } = require('node:net')
 const { stripVTControlCharacters } = require('node:util')
 const { connect } = require('amqplib')
 const { createBroker } = require('warren-broker')
@@ -81,5 +83,27 @@ test(
       expect(await response.text()).toBe('{"routed":true}')
       expect(broker.queue('log').messages()).toMatchObject([{ body: 'a' }])
     }),
+  timeoutMs,
+)
+
+test(
+  'libraries that are ES modules, or are loaded late, work in the sandbox of the runner',
+  async () => {
+    const name = `\ufeff${'a'.repeat(70)}`
+    const policies = [{ name: 'p', vhost: '/', pattern: 'a{70}', definition: { 'max-length': 1 } }]
+    const broker = await createBroker({ definitions: { policies } })
+    try {
+      const channel = await (await connect(broker.url)).createChannel()
+      expect((await channel.assertQueue(name)).queue).toBe(name)
+      const socket = createConnection(new URL(broker.urls.mqtt).port, '127.0.0.1')
+      // A CONNECT of MQTT 3.1.1 for the client `a`, and the CONNACK that accepts it.
+      socket.write(Buffer.from('100d00044d51545404020000000161', 'hex'))
+      const [answer] = await once(socket, 'data')
+      socket.destroy()
+      expect(answer.toString('hex')).toBe('20020000')
+    } finally {
+      await broker.close()
+    }
+  },
   timeoutMs,
 )

@@ -15,7 +15,7 @@ install() { npm install --silent --ignore-scripts --no-audit --no-fund "${WARREN
 # block LANGUAGE N prints the Nth block of code in that language.
 block() {
   awk -v fence="\`\`\`$1" -v wanted="$2" '/^```$/ { on = 0 } on; $0 == fence && ++seen == wanted { on = 1 }' \
-    "$root/core/embedded/OTHER-LANGUAGES.md"
+    "$root/docs/start/testing-other-languages.md"
 }
 
 case $1 in
@@ -33,7 +33,7 @@ case $1 in
   python)
     install
     python3 -m venv venv
-    venv/bin/pip install --quiet pytest 'pika<2' requests
+    venv/bin/pip install --quiet pytest 'pika>=1.5' requests
     block python 1 >conftest.py
     block python 2 >test_offers.py
     venv/bin/pytest --quiet
@@ -41,7 +41,7 @@ case $1 in
   java)
     install
     mkdir -p src/test/java
-    block xml 1 >pom.xml
+    cp "$here/pom.xml" .
     block java 1 >src/test/java/Warren.java
     block java 2 >src/test/java/OffersTest.java
     mvn --quiet --batch-mode -DfailIfNoTests test

@@ -31,8 +31,5 @@ put permissions/%2F/policymaker '{"configure": ".*", "write": ".*", "read": ".*"
 put vhosts/rabbit%2Fhole '{}'
 put permissions/rabbit%2Fhole/guest '{"configure": ".*", "write": ".*", "read": ".*"}'
 put cluster-name '{"name": "rabbitmq@localhost"}'
-put global-parameters/cluster_tags '{"value": []}'
 
-# Left out: histories of queues, which RabbitMQ itself has too late for these tests.
-without='GET /queues(/\{vhost\})? with arguments'
-GOMEGA_DEFAULT_EVENTUALLY_TIMEOUT=15s go test -count=1 . -ginkgo.skip="$without" "${@:4}"
+GOMEGA_DEFAULT_EVENTUALLY_TIMEOUT=15s go test -count=1 . "${@:4}"

@@ -31,6 +31,7 @@ global_messages_delivered_consume_manual_ack_total global_messages_delivered_get
 global_messages_delivered_get_manual_ack_total global_messages_get_empty_total global_messages_redelivered_total
 global_messages_acknowledged_total queues_declared_total queues_created_total queues_deleted_total
 channels_opened_total channels_closed_total connections_opened_total connections_closed_total
+channel_messages_unroutable_dropped_total channel_messages_unroutable_returned_total
 message_size_bytes_sum message_size_bytes_count""".split()
 JOIN = ' * on(instance, job) group_left(rabbitmq_cluster, rabbitmq_node) rabbitmq_identity_info{rabbitmq_node!=""}'
 

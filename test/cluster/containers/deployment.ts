@@ -30,7 +30,10 @@ export async function shell(command: string, input = ''): Promise<string> {
 
 /** The first block of code in this language that follows the heading. */
 export function documented(heading: string, language: string): string {
-  const page = readFileSync(new URL('../../../core/cluster/DEPLOYMENT.md', import.meta.url), 'utf8')
+  const page = readFileSync(
+    new URL('../../../docs/operate/cluster-deployment.md', import.meta.url),
+    'utf8',
+  )
   return page.split(`## ${heading}\n`)[1]?.split(`\`\`\`${language}\n`)[1]?.split('```')[0] ?? ''
 }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: test/cluster/containers/run.sh [compose|kubernetes [OPTIONS OF VITEST]]
-# Runs the Compose file and the Kubernetes manifest of core/cluster/DEPLOYMENT.md with real containers.
+# Runs the Compose file and the Kubernetes manifest of docs/operate/cluster-deployment.md with real containers.
 # README.md beside this file says what it needs.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
@@ -38,7 +38,7 @@ tar -C "$CONTAINER_WORK" -c image | podman import --quiet - build
 sed -n '/^FROM scratch/,$p' .packaging/Dockerfile | build warren
 printf 'FROM scratch\nCOPY nats-server /\n' | build docker.io/library/nats:2.15.1-scratch
 # shellcheck disable=SC2016 # The backticks are those of Markdown.
-sed -n '/^```dockerfile/,/^```$/ { /```/!p }' core/cluster/DEPLOYMENT.md | build docker.io/library/warren-cluster
+sed -n '/^```dockerfile/,/^```$/ { /```/!p }' docs/operate/cluster-deployment.md | build docker.io/library/warren-cluster
 printf 'FROM warren\nENTRYPOINT ["sleep", "inf"]\n' | build localhost/pause:1
 podman save --quiet --multi-image-archive --output "$CONTAINER_WORK/images.tar" \
   docker.io/library/warren-cluster localhost/pause:1

@@ -145,7 +145,7 @@ function http(method: string, path: string, body?: object): Action {
 
 /** What clients make of a refusal for lack of permission. */
 export const refusal: RegExp =
-  /access .*refused|not[ _]authori[sz]ed|access denied|got <ConnectionClose|DISCONNECT 135|code (12|16)\b/i
+  /access .*refused|not[ _]authori[sz]ed|access denied|has no permissions in a virtual host|got <ConnectionClose|DISCONNECT 135|code (12|16)\b/i
 
 const body = Buffer.from('m')
 const message = { properties: {}, routing_key: 'k', payload: 'm', payload_encoding: 'string' }

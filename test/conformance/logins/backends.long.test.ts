@@ -132,6 +132,8 @@ beforeAll(async () => {
       'auth_cache.cached_backend=ldap',
       ...provider.settings,
       'auth_oauth2.resource_servers.second.scope_prefix=warren.',
+      'auth_oauth2.resource_servers.third.require_exp=false',
+      'auth_oauth2.resource_servers.third.scope_pattern_syntax=regex',
       ...httpBackendSettings(service),
       'auth_http.request_timeout=1m',
       'auth_ldap.timeout=1m',
@@ -231,7 +233,7 @@ describe("the page's token", () => {
     expect((await send(token)).body).toMatchObject({ name, tags: ['management'] })
     expect((await send(token, 'GET', '/queues/%2F')).status).toBe(200)
     expect((await send(token, 'GET', '/users')).status).toBe(401)
-    expect((await send(outsider, 'GET', '/queues/%2F')).status).toBe(401)
+    expect((await send(outsider, 'GET', '/queues/%2F')).status).toBe(404)
     await send(token, 'DELETE', '/login')
     expect([(await send(token)).status, (await send(outsider)).status]).toEqual([401, 200])
   })
@@ -593,6 +595,15 @@ describe('a token', () => {
     await publish()
     await connection.updateSecret(Buffer.from(tokenLacking('write')), 'test')
     await expect(publish()).rejects.toThrow('channel closed')
+  })
+
+  it('without an expiry is renewed too, and its scopes can be regular expressions', async () => {
+    const tokenFor = (names: string): string =>
+      provider.token({ aud: 'third', exp: undefined, scope: `third.read:\\x2F/${names}` })
+    const { channel, connection } = await open({ username: '', password: tokenFor('[p-r]') })
+    await channel.checkQueue('q')
+    await connection.updateSecret(Buffer.from(tokenFor('[r-t]')), 'test')
+    await expect(channel.get('q')).rejects.toThrow("refused for user 'unknown'")
   })
 
   it('of a stream client is not replaced by one for another resource server', async () => {

@@ -1,4 +1,4 @@
-// A throw-away realm in a running Keycloak, set up as gateways/login/OAUTH.md describes it.
+// A throw-away realm in a running Keycloak, set up as docs/operate/oauth.md describes it.
 
 import { randomUUID } from 'node:crypto'
 

@@ -59,7 +59,7 @@ describe.runIf(keycloakUrl)('Keycloak', () => {
     await realm.create()
     client = await realm.addClient()
     return () => realm.remove()
-  }, 300_000)
+  })
   const tokenOf = async (user: string, at = client): Promise<string> =>
     (await realm.tokensOf(at, user)).access_token
 

@@ -125,5 +125,5 @@ describe.runIf(library)('oidc-provider', () => {
     await press('Yes, sign me out')
     await press('Use single sign-on')
     await page.waitForSelector('[name=login]')
-  }, 120_000)
+  })
 })

@@ -1,11 +1,12 @@
 // Slow hashes, the credential validator, expiry and rotation.
 
-import { scryptSync } from 'node:crypto'
+import { createHash, pbkdf2Sync, scryptSync } from 'node:crypto'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import type { Broker } from '../../support/broker.ts'
 import { startWarren } from '../../support/broker.ts'
 import { HttpApi } from '../../support/http-api.ts'
 import { RawClient } from '../../support/raw-client.ts'
+import { runWarren } from '../../support/run-warren.ts'
 import { connectAmqp } from './actions.ts'
 
 const fast = { tags: 'management', hashing_algorithm: 'rabbit_password_hashing_sha256' }
@@ -53,6 +54,31 @@ it('an imported scrypt hash has its own cost, and a change or expiry holds at on
   expect([await logsIn('bob', 'first'), await logsIn('bob', 'second')]).toEqual([false, true])
   await set('second', { password_expires_at: '2020-01-01' })
   expect(await logsIn('bob', 'second')).toBe(false)
+})
+
+it("PBKDF2 hashes are RabbitMQ's, in both directions", async () => {
+  const user = { tags: 'management', hashing_algorithm: 'rabbit_password_hashing_pbkdf2_sha256' }
+  const password_hash = 'AAECAwQFBgcICQoLDA0ODzcC/sUpooDYgDoJfiNoxGkQhoYDODKwGLoUY9sVfHvq'
+  await admin.post('/definitions', { users: [{ ...user, name: 'pia', password_hash }] })
+  expect([await logsIn('pia', 'password'), await logsIn('pia', 'pässword')]).toEqual([false, true])
+
+  await admin.put('/users/pia', { ...user, password: 'second' })
+  const stored = Buffer.from((await admin.get('/users/pia')).body.password_hash, 'base64')
+  const key = pbkdf2Sync('second', stored.subarray(0, 16), 600_000, 32, 'sha256')
+  expect(stored.subarray(16)).toEqual(key)
+
+  await admin.post('/definitions', { users: [{ ...user, name: 'pia', password: 'third' }] })
+  expect((await admin.get('/users/pia')).body.hashing_algorithm).toBe(fast.hashing_algorithm)
+  expect(await logsIn('pia', 'third')).toBe(true)
+})
+
+it('hash_password takes the algorithm from its option', async () => {
+  const hashBy = (name: string) =>
+    runWarren(['hash_password', 'secret', '-q', '--hashing-algorithm', name])
+  const stored = Buffer.from((await hashBy('SHA-512')).out, 'base64')
+  const digest = createHash('sha512').update(stored.subarray(0, 4)).update('secret').digest()
+  expect(stored.subarray(4)).toEqual(digest)
+  expect((await hashBy('bcrypt')).err).toContain('pbkdf2_sha256')
 })
 
 it.each([

@@ -2,7 +2,6 @@
 
 import type { Socket } from 'node:net'
 import { connect } from 'node:net'
-import { setTimeout } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
 import { admissionMs } from '../../../gateways/http/server.ts'
 import { addAccount, addVhost, adminOf } from '../../support/api-accounts.ts'
@@ -70,7 +69,7 @@ describeBrokers(
       )
       for (const { api } of accounts) await api.get('/whoami')
       await admin().delete(`/users/${accounts[0]?.name}`)
-      await setTimeout(admissionMs)
+      await use().outlast(admissionMs)
       expect(await Promise.all(requests.map((each) => each.send(body).lastStatus()))).toEqual([
         '401',
         '204',
@@ -95,7 +94,7 @@ describeBrokers(
       await eventually('the third has arrived', () => waiting.text !== '')
       await api.get('/whoami')
       await admin().put(`/users/${name}`, { password: name, tags: '' })
-      await setTimeout(admissionMs)
+      await use().outlast(admissionMs)
       expect(waiting.text.slice(0, 400).trim()).toBe('HTTP/1.1 100 Continue')
       for (const { socket } of unread) socket.destroy()
       expect(await waiting.lastStatus()).toBe('401')
@@ -150,7 +149,7 @@ describeBrokers(
         undefined,
         other,
       )
-      expect(byHeader.status).toBe(401)
+      expect(byHeader.status).toBe(404)
     })
 
     it('takes a name that looks encoded as it is', async () => {

@@ -24,7 +24,7 @@ async function shows(api: HttpApi, path: string, fields: object): Promise<void> 
       return false
     }
   }
-  await eventually(`${path} shows the fields`, matches, 10_000).catch(() =>
+  await eventually(`${path} shows the fields`, matches).catch(() =>
     expect(body).toMatchObject(fields),
   )
 }

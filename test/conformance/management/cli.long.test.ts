@@ -47,6 +47,37 @@ describeBrokers(
       expect((await outcome(use(), 'delete_queue', queue)).code).toBe(64)
     })
 
+    it('tags a vhost, and protects it from deletion', async () => {
+      const vhost = use().name('vhost')
+      await warren(use(), 'add_vhost', vhost, '--description', 'Orders')
+      await warren(use(), 'set_vhost_tags', vhost, 'eu', 'test')
+      await warren(use(), 'enable_vhost_deletion_protection', vhost)
+      expect((await outcome(use(), 'delete_vhost', vhost)).code).not.toBe(0)
+      expect((await new HttpApi(use().broker).get(`/vhosts/${vhost}`)).body).toMatchObject({
+        description: 'Orders',
+        tags: ['eu', 'test'],
+      })
+      await warren(use(), 'disable_vhost_deletion_protection', vhost)
+      await warren(use(), 'delete_vhost', vhost)
+    })
+
+    it.each([
+      [['node_health_check'], 'Health check passed'],
+      [['check_if_metadata_store_is_initialized_with_data'], 'has completed its initialization'],
+      [['has_reached_target_cluster_size'], 'has reached its target size'],
+      [['check_for_quorum_queues_without_an_elected_leader', '.*'], 'have a leader'],
+    ])('passes the check %j', async (line, text) => {
+      expect(await warren(use(), ...line)).toContain(text)
+    })
+
+    it('fails the check for deprecated features while a transient queue is shared', async () => {
+      await (await use().channel()).assertQueue(use().name('transient'), { durable: false })
+      expect(await outcome(use(), 'check_if_any_deprecated_features_are_used')).toMatchObject({
+        code: 69,
+        out: expect.stringContaining('transient_nonexcl_queues'),
+      })
+    })
+
     it('adds a user, who can log in until the password is another', async () => {
       const user = use().name('user')
       await warren(use(), 'add_user', user, 'first')
@@ -141,16 +172,11 @@ describeBrokers(
       const exchange = use().name('x')
       await channel.assertExchange(exchange, 'direct')
       const ofExchange = warren(use(), 'tail', exchange, '--key', 'k', '--count', '1')
-      let ended = false
-      void ofExchange.finally(() => {
-        ended = true
-      })
       // It is not known when its queue is bound, so messages are sent until one is printed.
-      while (!ended) {
+      await repeatUntil(ofExchange, async () => {
         channel.publish(exchange, 'k', Buffer.from('passes'))
         await channel.waitForConfirms()
-        await new Promise((resolve) => setTimeout(resolve, 50))
-      }
+      })
       expect(await ofExchange).toContain(`${exchange}  k  passes`)
       expect(await warren(use(), 'list_queues', 'name')).not.toContain('warren.tail')
     })
@@ -162,14 +188,11 @@ describeBrokers(
       await channel.consume(queue, () => {}, { noAck: true })
       const traced = warren(use(), 'trace', '--queue', queue, '--exchange', '', '--count', '6')
       const tailed = warren(use(), 'tail', queue, '--count', '2')
-      let left = 2
-      for (const each of [traced, tailed]) void each.finally(() => left--)
       // It is not known when their queues are bound.
-      while (left > 0) {
+      await repeatUntil(Promise.all([traced, tailed]), async () => {
         channel.sendToQueue(queue, Buffer.from('passes'))
         await channel.waitForConfirms()
-        await new Promise((resolve) => setTimeout(resolve, 50))
-      }
+      })
       const events = await traced
       expect(events).toContain(`published  (default)  ${queue}  to ${queue}  by `)
       expect(events).toContain(`delivered  (default)  ${queue}  from ${queue}  to `)
@@ -205,3 +228,11 @@ describeBrokers(
   },
   { listen: ['http'], profiles: CORE_PROFILES.slice(1) },
 )
+
+async function repeatUntil(end: Promise<unknown>, act: () => Promise<void>): Promise<void> {
+  let hasEnded = false
+  void Promise.allSettled([end]).then(() => {
+    hasEnded = true
+  })
+  await eventually('the command ends', () => act().then(() => hasEnded))
+}

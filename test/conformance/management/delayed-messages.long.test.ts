@@ -130,6 +130,37 @@ describeBrokers(
       expect(found.items[0].due_at - Date.now()).toBeGreaterThan(hour / 2)
     })
 
+    it('include those with a delivery time, which are not ready, and are purged by their mark', async () => {
+      const api = adminOf(use())
+      const channel = await use().confirmChannel()
+      const options = { arguments: { 'x-queue-type': 'quorum' } }
+      const { queue } = await channel.assertQueue(use().name('q'), options)
+      const path = `/queues/%2F/${queue}`
+      const schedule = async (hours: number): Promise<void> => {
+        const headers = { 'x-opt-delivery-time': { '!': 'long', value: Date.now() + hours * hour } }
+        channel.sendToQueue(queue, Buffer.from(`${hours}h`), { headers })
+        await channel.waitForConfirms()
+      }
+      for (const priority of [1, 4, 9, 0, 5])
+        channel.sendToQueue(queue, Buffer.from(`p${priority}`), { priority })
+      for (const hours of [3, 1]) await schedule(hours)
+      const counts = { messages: 7, messages_ready: 5, messages_delayed: 2 }
+      await eventually('all are counted', async () => (await api.get(path)).body.messages === 7)
+      expect((await api.get(path)).body).toMatchObject(counts)
+      expect(bodiesIn((await api.get(`${path}/delayed`)).body)).toEqual(['1h', '3h'])
+      const peeked: unknown[] = []
+      for (let from = 0; from !== undefined;) {
+        const { body } = await api.get(`${path}/peek?count=1&from=${from}`)
+        peeked.push(...bodiesIn(body))
+        from = body.next
+      }
+      expect(peeked).toEqual(['p9', 'p5', 'p4', 'p1', 'p0'])
+      const { mark } = (await api.get(`${path}/mark`)).body
+      await schedule(2)
+      expect((await api.delete(`${path}/contents?mark=${mark}`)).body).toEqual({ messages: 7 })
+      expect(bodiesIn((await api.get(`${path}/delayed`)).body)).toEqual(['2h'])
+    })
+
     it('are delivered once, and an id never names another message', async () => {
       const { api, channel, declare, deliver, exchange, list, one, path, queue } = await setUp()
       const key = await queue()

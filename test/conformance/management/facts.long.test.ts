@@ -1,4 +1,4 @@
-// Holds Warren's HTTP API against what RabbitMQ 4.0.5 has answered to the same requests. The answers
+// Holds Warren's HTTP API against what RabbitMQ 4.3.6 has answered to the same requests. The answers
 // are recorded: `node dist/management/test/clients/management/main.js record` writes them anew.
 
 import { readFile } from 'node:fs/promises'
@@ -37,7 +37,7 @@ describeBrokers(
         (aboutNodes.test(place) || (clusterLeaders > 1 && /[ .]leader$/.test(place)))
       expect(found.filter(({ line, where }) => !namesOtherNodes(`${line} ${where}`))).toEqual([])
       expect([...answers.problems]).toEqual([])
-    }, 120_000)
+    })
   },
   { listen: ['http'], alone: true, profiles: [{ name: '2 shards', settings: ['shards=2'] }] },
 )

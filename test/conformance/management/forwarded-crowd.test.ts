@@ -1,4 +1,4 @@
-// In a cluster, the leader limits the HTTP connections without a login (gateways/host/forwarded-strangers.ts).
+// In a cluster, the leader limits the HTTP connections without a login (gateways/host/http/forwarded-strangers.ts).
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import type { Socket } from 'node:net'
@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { connect as connectTls } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
 import { writeSelfSigned } from '../../../core/cli/self-signed.ts'
-import { descriptorBudget } from '../../../shared/descriptor-budget.ts'
+import { descriptorBudget } from '../../../shared/system/descriptor-budget.ts'
 import { printed, startWarren, throughCluster } from '../../support/broker.ts'
 import { expectServed } from '../../support/http-socket.ts'
 
@@ -16,7 +16,6 @@ const { forwardedStrangersMax } = descriptorBudget(readFileSync)
 
 test.runIf(throughCluster)(
   'users of HTTP and HTTPS keep their connections in a crowd',
-  { timeout: 120_000 },
   async () => {
     const dir = mkdtempSync(join(tmpdir(), 'warren-test-'))
     onTestFinished(() => rmSync(dir, { recursive: true }))
@@ -43,12 +42,10 @@ test.runIf(throughCluster)(
     const filesBefore = filesOfLeader()
     const surplus = 200
     const crowd = Array.from({ length: forwardedStrangersMax + surplus }, dial)
-    await expect
-      .poll(() => crowd.filter(({ readableEnded }) => readableEnded).length, { timeout: 60_000 })
-      .toBe(surplus)
+    await expect.poll(() => crowd.filter(({ readableEnded }) => readableEnded).length).toBe(surplus)
     await printed(broker, 'HTTP connections without a login')
     await expect
-      .poll(() => filesOfLeader() - filesBefore, { timeout: 5000 })
+      .poll(() => filesOfLeader() - filesBefore)
       .toBeLessThan(3 * forwardedStrangersMax + surplus)
     users.push(dial())
     for (const user of users) await expectServed(user)

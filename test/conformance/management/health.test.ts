@@ -57,7 +57,7 @@ describeBrokers(
       const { api } = await addAccount(use(), 'management')
       expect(await adminOf(use()).get('/aliveness-test/%2F')).toMatchObject(ok)
       expect((await adminOf(use()).get('/aliveness-test/nowhere')).status).toBe(404)
-      expect((await api.get('/aliveness-test/%2F')).status).toBe(401)
+      expect((await api.get('/aliveness-test/%2F')).status).toBe(404)
     })
 
     itOnWarren('that names queues is for those who may see them', async () => {

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest'
 import { HttpApi } from '../../support/http-api.ts'
 import { scrape } from '../../support/metrics.ts'
 import { describeBrokers, EXTREME_PROFILES } from '../../support/profiles.ts'
-import { eventually, pause } from '../../support/wait.ts'
+import { eventually } from '../../support/wait.ts'
 
 describeBrokers(
   'the latency',
@@ -30,7 +30,7 @@ describeBrokers(
       await eventually('all are delivered', () => got.length === 4)
       const deliveredAt = performance.now()
       // This is the slow consumer.
-      await pause(200)
+      await use().outlast(200)
       const heldFor = performance.now() - deliveredAt
       for (const message of got) channel.ack(message)
       const { deliver_to_ack: acked, publish_to_deliver: waited } = await eventually(

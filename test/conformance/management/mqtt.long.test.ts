@@ -73,6 +73,27 @@ const delayedWill = {
 describeBrokers(
   'sessions of MQTT in the HTTP API',
   (use) => {
+    it('can be stored for a client that is away, and keep their messages', async () => {
+      const { api, connect, publisher, sessions } = await setUp(use())
+      const put = async (filters: string[], more: object = {}) => {
+        const subscriptions = filters.map((name) => ({ name, qos: 1 }))
+        return (await api.put(`${sessions}/a`, { expiry_interval: 60, subscriptions, ...more }))
+          .status
+      }
+      expect(await put(['a/#/b'])).toBe(400)
+      expect(await put(['kept', 'dropped'], { expiry_interval: -1 })).toBe(400)
+      expect(await put(['kept', 'dropped'])).toBe(201)
+      await publisher.client.publishAsync('kept', '1', { qos: 1 })
+      expect(await put(['kept', 'added'])).toBe(204)
+      for (const topic of ['dropped', 'added'])
+        await publisher.client.publishAsync(topic, '2', { qos: 1 })
+      const peer = await connect('a', lasting)
+      expect(await peer.got(2)).toEqual(['kept 1 1', 'added 2 1'])
+      expect(await put([])).toBe(412)
+      expect(await put([], { take_over: true })).toBe(204)
+      await eventually('it is disconnected', () => !peer.client.connected)
+    })
+
     it('are listed online or not, with subscriptions of any QoS, waiting messages, will and expiry', async () => {
       const { api, connect, leave, publisher, sessions, vhost, warren } = await setUp(use())
       const away = await leave('away/1', { 'jobs/#': 1 }, delayedWill)
@@ -119,6 +140,17 @@ describeBrokers(
         (await warren('list_mqtt_sessions', '--search', 'away', 'client_id', 'will_topic')).out,
       ).toBe('away/1\tgone/away\n')
       expect((await warren('show_mqtt_session', 'quiet')).out).toContain('"name": "news/+"')
+    })
+
+    it('have their connections listed by the verb of RabbitMQ', async () => {
+      const { connect } = await setUp(use())
+      await connect('listed-by-verb')
+      const { broker } = use()
+      const env = { WARREN_CLI_HOST: broker.host, WARREN_CLI_PORT: String(broker.portOf('http')) }
+      const idsOf = async (verb: string) =>
+        (await runWarren([verb, '-s', 'client_id'], { env })).out
+      expect((await idsOf('list_mqtt_connections')).split('\n')).toContain('listed-by-verb')
+      expect(await idsOf('list_web_mqtt_connections')).not.toContain('listed-by-verb')
     })
 
     it('have their first subscriptions in a list, and all when asked for by name', async () => {

@@ -100,6 +100,35 @@ describeBrokers(
       const api = new HttpApi(use().broker, name, 'a b/c')
       expect((await api.get('/whoami')).status).toBe(200)
       expect((await api.get('/auth/hash_password/x')).status).toBe(401)
+      expect((await api.post('/auth/hash_password', { password: 'x' })).status).toBe(401)
+      expect((await admin.post('/auth/hash_password', { password: 1 })).status).toBe(400)
+      const posted = await admin.post('/auth/hash_password', { password: 'grüße' })
+      await admin.put(`/users/${name}`, { password_hash: posted.body.ok, tags: 'management' })
+      expect((await new HttpApi(use().broker, name, 'grüße').get('/whoami')).status).toBe(200)
+    })
+
+    it('keeps the id of the cluster, and out of definitions', async () => {
+      const admin = adminOf(use())
+      const path = '/global-parameters/internal_cluster_id'
+      expect((await admin.delete(path)).status).toBe(400)
+      const { value } = (await admin.get(path)).body
+      expect(value).toMatch(/^rabbitmq-cluster-id-./)
+      expect(JSON.stringify((await admin.get('/definitions')).body)).not.toContain(value)
+    })
+
+    it('has every queue on every node, for scripts that grow and shrink queues', async () => {
+      const admin = adminOf(use())
+      const { node } = (await admin.get('/overview')).body
+      const queue = use().name('q')
+      await admin.put(`/queues/%2F/${queue}`, { arguments: { 'x-queue-type': 'quorum' } })
+      const answers = [
+        await admin.post(`/queues/quorum/%2F/${queue}/replicas/add`, { node }),
+        await admin.post(`/queues/quorum/%2F/${queue}/replicas/add`, { node: 'a@b' }),
+        await admin.post('/queues/quorum/%2F/missing/replicas/add', { node }),
+        await admin.post(`/queues/quorum/replicas/on/${node}/grow`, {}),
+        await admin.delete(`/queues/quorum/replicas/on/${node}/shrink`),
+      ]
+      expect(answers.map(({ status }) => status)).toEqual([204, 400, 404, 204, 400])
     })
 
     it('lists feature flags and deprecated features', async () => {
@@ -109,7 +138,8 @@ describeBrokers(
         expect.objectContaining({ name: 'quorum_queue', state: 'enabled' }),
       )
       const admin = adminOf(use())
-      expect((await admin.put('/feature-flags/quorum_queue/enable')).status).toBe(204)
+      for (const flag of ['quorum_queue', 'maintenance_mode_status', 'rabbitmq_4.4.0'])
+        expect((await admin.put(`/feature-flags/${flag}/enable`)).status).toBe(204)
       expect((await admin.put('/feature-flags/cats/enable')).status).toBe(400)
       expect((await api.put('/feature-flags/quorum_queue/enable')).status).toBe(401)
       expect((await api.get('/deprecated-features')).body).toContainEqual(

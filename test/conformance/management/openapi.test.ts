@@ -1,5 +1,5 @@
 // The OpenAPI document, and the page that is made of it. That answers are as it says is tested with the table
-// of requests in facts.test.ts.
+// of requests in facts.long.test.ts.
 
 import { Validator } from '@seriousme/openapi-schema-validator'
 import { expect, it } from 'vitest'

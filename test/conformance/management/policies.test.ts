@@ -96,6 +96,10 @@ describeBrokers(
         await api.put(`/policies/${foreign}/p`, policy),
         await api.get(`/policies/${foreign}`),
         await api.delete(`/policies/${foreign}/p`),
+      ]) {
+        expect(answer.status).toBe(404)
+      }
+      for (const answer of [
         await api.put(`/operator-policies/${own}/p`, policy),
         await api.delete(`/operator-policies/${own}/p`),
       ]) {
@@ -178,20 +182,27 @@ describeBrokers(
         ['mqtt_default_vhosts', false],
         ['cluster_name', true],
         ['cluster_tags', true],
-        ['internal_cluster_id', true],
         ['imported_definition_hash_value', true],
         ['internal_last_definitions', true],
       ] as const) {
         const path = `/global-parameters/${name}`
         expect((await api.put(path, { value: 'theirs' })).status).toBe(401)
-        expect((await admin.put(path, { value: 'ours' })).status).toBe(201)
+        expect((await admin.put(path, { value: 'ours' })).status).toBe(
+          name === 'cluster_tags' ? 204 : 201,
+        )
         expect((await api.delete(path)).status).toBe(401)
         expect((await api.get(path)).status).toBe(isReadable ? 200 : 401)
         const listed = [{ name, value: 'ours' }]
-        expect((await api.get('/global-parameters')).body).toEqual(isReadable ? listed : [])
-        expect((await admin.get('/global-parameters')).body).toEqual(listed)
+        const listOf = async (who: typeof api): Promise<unknown> =>
+          (await who.get('/global-parameters')).body.filter(
+            (each: { name: string }) => each.name === name,
+          )
+        expect(await listOf(api)).toEqual(isReadable ? listed : [])
+        expect(await listOf(admin)).toEqual(listed)
         expect((await admin.delete(path)).status).toBe(204)
       }
+      const id = '/global-parameters/internal_cluster_id'
+      expect((await api.put(id, { value: 'theirs' })).status).toBe(401)
     })
 
     itOnWarren('whose values lie too deep in each other harm nobody', async () => {

@@ -77,7 +77,7 @@ describeBrokers(
         'the pattern is no valid',
       )
       expect((await admin.get(`/policy-matches/${vhost}?policy=none`)).status).toBe(404)
-      expect((await (await addAccount(use(), 'monitoring')).api.get(path)).status).toBe(401)
+      expect((await (await addAccount(use(), 'monitoring')).api.get(path)).status).toBe(404)
 
       const { broker } = use()
       const env = { WARREN_CLI_HOST: broker.host, WARREN_CLI_PORT: `${broker.portOf('http')}` }

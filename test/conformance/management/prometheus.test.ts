@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest'
 import { scrape } from '../../support/metrics.ts'
 import { CORE_PROFILES, describeBrokers } from '../../support/profiles.ts'
+import { connectAsGuest, streams } from '../../support/stream-library.ts'
 import { eventually } from '../../support/wait.ts'
 
 describeBrokers(
@@ -44,6 +45,84 @@ describeBrokers(
       expect(others.all('rabbitmq_detailed_queue_messages')).toEqual([])
     })
 
+    it('have what the alerts of the Kubernetes operator ask for', async () => {
+      const { broker } = use()
+      const channel = await use().confirmChannel()
+      const [queue, other] = [use().name('q'), use().name('other')]
+      await channel.assertQueue(queue, { arguments: { 'x-queue-type': 'quorum' } })
+      await channel.assertQueue(other)
+      await channel.consume(queue, () => {})
+      for (const families of ['', '&family=queue_metrics', '&family=constructor']) {
+        const path = `/metrics/detailed?family=queue_consumer_count${families}`
+        const some = await scrape(broker, `${path}&queue=${encodeURIComponent(`^${queue}$`)}`)
+        expect(some.all('rabbitmq_detailed_queue_consumers')).toMatchObject([
+          { labels: { vhost: '/', queue }, value: 1 },
+        ])
+        expect(some.all('rabbitmq_detailed_queue_info')).toMatchObject([
+          { labels: { queue, queue_type: 'rabbit_quorum_queue', membership: 'leader' }, value: 1 },
+        ])
+      }
+      await expect(scrape(broker, '/metrics/detailed?queue=(')).rejects.toThrow(': 400')
+
+      const paths = ['/metrics', '/metrics/per-object']
+      const read = () => Promise.all(paths.map((path) => scrape(broker, path)))
+      const before = await read()
+      for (const mandatory of [false, false, true])
+        channel.publish('amq.direct', 'nowhere', Buffer.from('x'), { mandatory })
+      await channel.waitForConfirms()
+      const after = await read()
+      const grown = (how: string): number[] => {
+        const name = `rabbitmq_channel_messages_unroutable_${how}_total`
+        return after.map((metrics, i) => metrics.sum(name) - (before[i]?.sum(name) ?? 0))
+      }
+      expect(grown('dropped')).toEqual([2, 2])
+      expect(grown('returned')).toEqual([1, 1])
+    })
+
+    it('tell what clients of the stream protocol do, and how far they lag', async () => {
+      const { broker } = use()
+      const before = await scrape(broker)
+      const grown = async (name: string): Promise<number> => {
+        const [metric, labels] = [`rabbitmq_global_${name}`, { protocol: 'stream' }]
+        return (await scrape(broker)).sum(metric, labels) - before.sum(metric, labels)
+      }
+      const client = await connectAsGuest(broker.portOf('stream'))
+      const stream = use().name('stream')
+      await client.createStream({ stream, arguments: {} })
+      await expect(client.deleteStream({ stream: use().name('missing') })).rejects.toThrow()
+      const publisher = await client.declarePublisher({ stream })
+      // It has credit for one chunk, and gives no more.
+      const creditPolicy = {
+        onSubscription: () => 1,
+        onChunkReceived() {},
+        onChunkCompleted() {},
+      } as never
+      await client.declareConsumer(
+        { stream, offset: streams.Offset.first(), creditPolicy },
+        () => {},
+      )
+      for (const total of [1, 2, 3]) {
+        await publisher.send(Buffer.from('x'))
+        await publisher.flush()
+        await eventually('it is in a chunk of its own', async () => {
+          const lags = await scrape(broker, '/metrics/detailed?family=stream_consumer_metrics')
+          const lag = lags.value('rabbitmq_detailed_stream_consumer_max_offset_lag', {
+            queue: stream,
+          })
+          return lag === total - 1 && (await grown('messages_delivered_total')) === 1
+        })
+      }
+      expect((await scrape(broker)).value('rabbitmq_stream_consumer_max_offset_lag')).toBe(2)
+      const missed = 'stream_error_stream_does_not_exist_total'
+      await eventually('the error counts', async () => (await grown(missed)) === 1)
+      expect([await grown('publishers'), await grown('consumers')]).toEqual([1, 1])
+      await client.close()
+      await eventually(
+        'both are gone',
+        async () => (await grown('publishers')) === 0 && (await grown('consumers')) === 0,
+      )
+    })
+
     it('tell each connection and channel by its name, where they are asked to', async () => {
       const { broker } = use()
       const connection = await use().connect()
@@ -76,7 +155,7 @@ describeBrokers(
 
     it('tell what the memory is used for', async () => {
       const metrics = await scrape(use().broker, '/metrics/memory-breakdown')
-      const parts = ['binary', 'mgmt_db', 'other_system'].map((part) =>
+      const parts = ['binary_heap', 'management_stats_db', 'other_system'].map((part) =>
         metrics.value(`rabbitmq_memory_${part}_bytes`),
       )
       expect(parts.every((bytes) => bytes !== undefined)).toBe(true)
@@ -181,6 +260,7 @@ describeBrokers(
       expect(metrics.value('rabbitmq_build_info')).toBe(1)
       const [identity] = metrics.all('rabbitmq_identity_info')
       expect(identity?.labels).toMatchObject({ rabbitmq_endpoint: 'aggregated' })
+      expect(identity?.labels['rabbitmq_cluster_permanent_id']).toMatch(/^rabbitmq-cluster-id-./)
       expect(identity?.labels['rabbitmq_node']).toMatch(/./)
     })
 
@@ -195,5 +275,5 @@ describeBrokers(
       expect((await fetch(`${base}/api/overview`)).status).toBe(404)
     })
   },
-  { listen: ['http/prometheus'], profiles: CORE_PROFILES, warrenOnly: true },
+  { listen: ['http/prometheus', 'stream'], alone: true, profiles: CORE_PROFILES, warrenOnly: true },
 )

@@ -5,10 +5,11 @@ import { expect, it, onTestFinished } from 'vitest'
 import { Random } from '../../sim/random.ts'
 import { addVhost, adminOf } from '../../support/api-accounts.ts'
 import { MqttClients } from '../../support/mqtt-clients.ts'
+import { firstSeed, isNightly } from '../../support/nightly.ts'
 import { CORE_PROFILES, describeBrokers } from '../../support/profiles.ts'
 import { eventually } from '../../support/wait.ts'
 
-const seeds = Number(process.env['WARREN_ROUTE_SEEDS'] ?? 6)
+const seeds = isNightly ? 100 : 6
 const exchanges = ['amq.topic', 'e1', 'e2', 'e3', 'e4', 'e5']
 const queues = ['a', 'b', 'q2', 'q3', 'q4', 'q5']
 const keys = ['a', 'b', 'a.b', 'b.a.b', '']
@@ -103,7 +104,7 @@ function takersIn(steps: readonly Step[]): string[] {
 describeBrokers(
   'a dry run',
   (use) => {
-    it.each(Array.from({ length: seeds }, (_, seed) => seed + 1))(
+    it.each(Array.from({ length: seeds }, (_, i) => firstSeed + i))(
       'says what a real publish does (seed %i)',
       async (seed) => {
         const random = new Random(seed)

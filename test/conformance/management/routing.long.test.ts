@@ -165,7 +165,7 @@ describeBrokers(
         `/queues/${vhost}/q/dependants`,
         `/queues/${vhost}/q/dead-letter-route`,
       ]) {
-        expect((await api.get(path)).status, path).toBe(401)
+        expect((await api.get(path)).status, path).toBe(404)
         expect((await admin.get(path)).status, path).toBe(200)
       }
       expect((await admin.get(`/exchanges/${vhost}/none/route`)).status).toBe(404)

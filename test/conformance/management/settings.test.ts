@@ -25,6 +25,11 @@ describeBrokers(
       })
     })
 
+    it('give its answers a referrer policy', async () => {
+      const { headers } = await adminOf(use()).get('/whoami')
+      expect(headers.get('referrer-policy')).toBe('same-origin')
+    })
+
     it('make it tell where logins came from', async () => {
       const admin = adminOf(use())
       const { broker } = use()
@@ -90,6 +95,7 @@ describeBrokers(
     profiles: CORE_PROFILES.slice(0, 1),
     settings: [
       'heartbeat=77',
+      'management.headers.referrer_policy=same-origin',
       'track_auth_attempt_source=true',
       'management.credential_encryption_secret=between us',
       'management.login_session_timeout=5',

@@ -10,6 +10,29 @@ import { eventually } from '../../support/wait.ts'
 describeBrokers(
   'statistics',
   (use) => {
+    it('have samples and averages in lists too, however long these are', async () => {
+      const [admin, vhost] = [adminOf(use()), await addVhost(use())]
+      const queues = Array.from({ length: 520 }, (_, i) => ({ name: `q${i}`, durable: true }))
+      await admin.post(`/definitions/${vhost}`, { queues })
+      const message = {
+        properties: {},
+        routing_key: 'q99',
+        payload: 'x',
+        payload_encoding: 'string',
+      }
+      await admin.post(`/exchanges/${vhost}/amq.default/publish`, message)
+      const spans = 'lengths_age=60&lengths_incr=30&msg_rates_age=60&msg_rates_incr=30'
+      const list = async (path: string) => (await admin.get(`${path}?${spans}`)).body
+      const history = { avg: 1, avg_rate: 0, samples: [{ sample: 1 }] }
+      const own = (await list('/vhosts')).find(({ name }: { name: string }) => name === vhost)
+      expect(own.messages_details).toMatchObject(history)
+      const [exchange] = await list(`/exchanges/${vhost}`)
+      expect(exchange.message_stats.publish_in_details).toMatchObject(history)
+      // The last one finds no room for its history.
+      const last = (await list(`/queues/${vhost}`)).at(-1)
+      expect(last).toMatchObject({ name: 'q99', messages_details: history })
+    })
+
     it('count the messages of a queue, and what happens to them', async () => {
       const api = new HttpApi(use().broker)
       const channel = await use().confirmChannel()

@@ -1,12 +1,16 @@
 // Connections, publishers and consumers of the stream protocol, and sessions of AMQP 1.0, as the HTTP API
 // shows them.
 
+import { mkdtemp, rm, symlink } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { addAccount } from '../../support/api-accounts.ts'
+import { addAccount, addVhost } from '../../support/api-accounts.ts'
 import { HttpApi } from '../../support/http-api.ts'
 import { CORE_PROFILES, describeBrokers } from '../../support/profiles.ts'
 import { connectRhea, discardRhea } from '../../support/rhea-client.ts'
-import { runWarren } from '../../support/run-warren.ts'
+import { main, runWarren } from '../../support/run-warren.ts'
+import { StompClient } from '../../support/stomp-client.ts'
 import { connectAsGuest, streams } from '../../support/stream-library.ts'
 import { StreamPeer } from '../../support/stream-peer.ts'
 import { eventually } from '../../support/wait.ts'
@@ -142,10 +146,45 @@ describeBrokers(
     it('shows the tags of the cluster', async () => {
       expect(await read('cluster_status')).toMatchObject({ cluster_tags: { region: 'north' } })
     })
+
+    it('names the node as it names itself, and tells both of its versions', async () => {
+      const { node, product_version: own } = (await new HttpApi(use().broker).get('/overview')).body
+      const env = { WARREN_CLI_PORT: String(use().broker.portOf('http')) }
+      // By this name alone, it would guess that the node is `rabbit@...`.
+      const folder = await mkdtemp(join(tmpdir(), 'warren-tool-'))
+      onTestFinished(() => rm(folder, { recursive: true }))
+      const program = join(folder, 'rabbitmqctl')
+      await symlink(main, program)
+      const { out } = await runWarren(['cluster_status'], { env, program })
+      expect(out).toContain(`Cluster status of node ${node} ...`)
+      expect(out).toContain(`${node}: Warren ${own}, announced as RabbitMQ 4.4.`)
+    })
+
+    it('lists the connections of STOMP, and no others', async () => {
+      await use().connect()
+      const client = await StompClient.login(use().broker.portOf('stomp'))
+      onTestFinished(() => client.destroy())
+      expect(await read('list_stomp_connections', 'session_id', 'version', 'auth_login')).toEqual([
+        { session_id: expect.stringMatching(/^session-./), version: '1.2', auth_login: 'guest' },
+      ])
+    })
+
+    it('changes one thing about a vhost and leaves the others', async () => {
+      const api = new HttpApi(use().broker)
+      const vhost = await addVhost(use())
+      await api.put(`/vhosts/${vhost}`, { description: 'Orders', tags: 'eu' })
+      const env = { WARREN_CLI_PORT: String(use().broker.portOf('http')) }
+      await runWarren(['update_vhost_metadata', vhost, '--default-queue-type', 'quorum'], { env })
+      expect((await api.get(`/vhosts/${vhost}`)).body.metadata).toEqual({
+        description: 'Orders',
+        tags: ['eu'],
+        default_queue_type: 'quorum',
+      })
+    })
   },
   {
     warrenOnly: true,
-    listen: ['http', 'stream'],
+    listen: ['http', 'stomp', 'stream'],
     profiles: CORE_PROFILES.slice(0, 1),
     settings: ['cluster_tags.region=north'],
   },

@@ -11,6 +11,42 @@ const hashOfTest12 = 'kI3GCqW5JLMJa4iX1lo7X4D6XbYqlLgxIs30+P6tENUV2POR'
 describeBrokers(
   'users of the HTTP API',
   (use) => {
+    it('have the queues that they have created, as far as who asks may see them', async () => {
+      const [admin, vhost] = [adminOf(use()), await addVhost(use())]
+      const { api, name } = await addAccount(use(), 'management', '/', vhost)
+      const [own, hidden, foreign] = [use().name('own'), use().name('q'), use().name('q')]
+      await admin.put(`/queues/%2F/${foreign}`)
+      for (const path of [`%2F/${own}`, `%2F/${foreign}`, `${vhost}/${hidden}`])
+        await api.put(`/queues/${path}`)
+      const path = `/users/${name}/queues?columns=name`
+      expect((await admin.get(path)).body).toEqual([{ name: own }, { name: hidden }])
+      const other = await addAccount(use(), 'management', '/')
+      expect((await other.api.get(path)).body).toEqual([{ name: own }])
+    })
+
+    it('tell whether they have a password, and take limits with it', async () => {
+      const admin = adminOf(use())
+      const path = `/users/${(await addAccount(use(), '')).name}`
+      expect((await admin.put(path, { tags: '', limits: { cats: 1 } })).status).toBe(400)
+      expect((await admin.get(path)).body).toMatchObject({ has_password: true })
+      const limits = { 'max-channels': 3, 'max-connections': -1 }
+      await admin.put(path, { tags: '', limits })
+      expect((await admin.get(path)).body).toMatchObject({ has_password: false, limits })
+    })
+
+    it('are not told which vhosts others have', async () => {
+      const vhost = await addVhost(use())
+      const { api } = await addAccount(use(), 'management', '/')
+      const ask = async (): Promise<unknown> => {
+        const answers = [await api.get(`/queues/${vhost}`), await api.put(`/queues/${vhost}/q`)]
+        expect(answers.map(({ status }) => status)).toEqual([404, 404])
+        return answers.map(({ body }) => body)
+      }
+      const whileThere = await ask()
+      await adminOf(use()).delete(`/vhosts/${vhost}`)
+      expect(await ask()).toEqual(whileThere)
+    })
+
     it('are made, changed, listed and deleted', async () => {
       const admin = adminOf(use())
       const path = `/users/${use().name('user')}`

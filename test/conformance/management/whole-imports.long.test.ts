@@ -215,18 +215,31 @@ describeBrokers(
     })
 
     it('is applied with the truth about what has changed, and what differs and stays', async () => {
-      start()
+      const api = start()
       const file = { vhosts: good.vhosts, queues: [queue('orders')] }
       const outcome = (code: number, out: RegExp) => ({ code, out: expect.stringMatching(out) })
       expect(await warren(file, 'apply', '-')).toMatchObject(outcome(0, /has been changed/))
       expect(await warren(file, 'apply', '-')).toMatchObject(outcome(0, /Nothing was changed/))
-      const differing = { queues: [queue('orders', { 'x-max-length': 1 })] }
+      const differing = { queues: [queue('orders', { 'x-queue-type': 'stream' })] }
       expect(await warren(differing, 'apply', '-')).toMatchObject(
         outcome(1, /Nothing was changed\.\nThe broker still differs/),
       )
       expect(await warren(differing, 'import_definitions')).toMatchObject(
         outcome(0, /queue 'orders' .* differs from the file, and stays/),
       )
+      const shorter = { queues: [queue('orders', { 'x-max-length': 1 })] }
+      expect(await warren(shorter, 'apply', '-')).toMatchObject(outcome(0, /has been changed/))
+      const byVerb = (...words: string[]) => warren({}, ...words, '-p', vhost)
+      expect(await byVerb('alter_queue', 'orders', 'x-expires=5', '--preview')).toMatchObject(
+        outcome(0, /is deleted with its messages.*Nothing was changed/s),
+      )
+      const words = ['x-queue-type=quorum', '{"x-max-length": null}']
+      expect(await byVerb('alter_queue', 'orders', ...words)).toMatchObject(
+        outcome(0, /Arguments: \{"x-queue-type":"quorum"\}/),
+      )
+      expect((await byVerb('forget_earlier_arguments', 'orders')).code).toBe(0)
+      const { body } = await api.get(`/queues/${vhost}/orders`)
+      expect([body.type, body.earlier_arguments]).toEqual(['quorum', undefined])
     })
 
     it('is applied by the id of an earlier plan only while that holds', async () => {

@@ -6,6 +6,8 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { parseCommandLine } from '../../../core/cli/command-line.ts'
+import { nodeCommands } from '../../../core/cli/node-command-table.ts'
 import { warrenVersion } from '../../../shared/version.ts'
 import type { Outcome } from '../../support/run-warren.ts'
 import { main, runWarren } from '../../support/run-warren.ts'
@@ -30,6 +32,39 @@ describe('warren', () => {
     const misspelt = await warren('list_queus')
     expect(misspelt.err).toContain("did you mean 'list_queues'?")
     expect(await warren('start', '--fast')).toMatchObject({ code: 2, out: '' })
+  })
+
+  test.each([
+    ['start --confg x', "Unknown option '--confg': did you mean '--config'?"],
+    ['start --set', "Option '-s, --set <value>' argument missing"],
+    ['start now', "'now' is one argument too many"],
+    ['backup', '<dir> is missing'],
+    ['config', "'config' is no command"],
+    ['config chek', "'config chek' is no command"],
+  ])('%s is explained, and exits with 2', async (line, text) => {
+    const { code, out, err } = await warren(...line.split(' '))
+    expect([code, out, err.split('\n')[0]]).toEqual([2, '', `warren: ${text}`])
+    expect(err).toContain(`Usage: warren ${line.split(' ')[0]}`)
+  })
+
+  test.each([
+    ['help tls self-signed', '--days <number>'],
+    ['config help show', '--data-dir <dir>'],
+    ['config -h', 'config docs'],
+    ['restore --help', '--check'],
+    ['cluster try --help', '--json'],
+  ])('%s prints help', async (line, text) => {
+    const out = expect.stringContaining(text)
+    expect(await warren(...line.split(' '))).toEqual({ code: 0, out, err: '' })
+  })
+
+  test('an option for a list takes the words up to the next option', () => {
+    const { options = {} } = nodeCommands.find(({ name }) => name === 'doctor') ?? {}
+    const args = 'doctor --ignore a b -s x=1 --ignore c --json word'.split(' ')
+    expect(parseCommandLine(args, options)).toEqual({
+      values: { ignore: ['a', 'b', 'c'], set: ['x=1'], json: true },
+      words: ['doctor', 'word'],
+    })
   })
 
   test('config check tells mistakes with file and line and exits with 2', async () => {

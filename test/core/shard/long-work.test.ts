@@ -1,10 +1,10 @@
 // Requests that are much work, through real rings: what one turn does, and what keeps its order.
 
 import { describe, expect, test } from 'vitest'
-import { pagePropertyBytesMax } from '../../../core/operator/page-budget.ts'
-import { requeuesPerTurn } from '../../../core/requests/mass-requeue.ts'
+import { ownedQueuesPerDecision } from '../../../core/model/topology/queue-decisions.ts'
+import { pagePropertyBytesMax } from '../../../core/shard/operator/page-budget.ts'
+import { requeuesPerTurn } from '../../../core/shard/requests/mass-requeue.ts'
 import { httpRequestsPerTurn } from '../../../core/shard/shard.ts'
-import { ownedQueuesPerDecision } from '../../../core/topology/queue-decisions.ts'
 import { EntryFlag, Outcome } from '../../../shared/bus/wire.ts'
 import { textField } from '../../../shared/message/value.ts'
 import { SimNode } from '../../support/sim-node.ts'

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import type { MessageQueue } from '../../../core/queue/message-queue.ts'
+import type { MessageQueue } from '../../../core/model/queue/message-queue.ts'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
-import { Client, deduplicating } from '../dispatch/client.ts'
+import { Client, deduplicating } from './dispatch/client.ts'
 
 function raiseAlarm({ node }: Client): void {
   new Int32Array(node.nodeWords)[NodeWord.alarms] = Alarm.memory

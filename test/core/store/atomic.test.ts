@@ -1,15 +1,15 @@
 // Some changes take several records of the log. A crash after any write has to leave all of them or none.
 
 import { afterEach, expect, test, vi } from 'vitest'
-import { transfer } from '../../../core/requests/settlement.ts'
-import type { ShardChannel } from '../../../core/state/connections.ts'
+import { transfer } from '../../../core/shard/requests/settlement.ts'
+import type { ShardChannel } from '../../../core/shard/state/connections.ts'
 import type { Disk } from '../../../core/store/files/disk.ts'
 import { streamFolder } from '../../../core/store/files/layout.ts'
 import { scanStream } from '../../../core/store/streams/stream-scan.ts'
 import { EntryFlag, Outcome } from '../../../shared/bus/wire.ts'
 import { encodeProperties } from '../../../shared/message/properties.ts'
 import { textField } from '../../../shared/message/value.ts'
-import { fastDisk } from '../replica/support.ts'
+import { fastDisk } from '../cluster/replica/support.ts'
 import type { StoreOptions } from './store-bench.ts'
 import { newFolder, removeFolders, StoreBench, walFiles } from './store-bench.ts'
 

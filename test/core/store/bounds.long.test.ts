@@ -5,11 +5,12 @@ import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import * as fc from 'fast-check'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { dropsMax } from '../../../core/queue/bounds.ts'
-import { pauseMs } from '../../../core/queue/expiry-index.ts'
+import { dropsMax } from '../../../core/model/queue/bounds.ts'
+import { pauseMs } from '../../../core/model/queue/expiry-index.ts'
 import { Outcome } from '../../../shared/bus/wire.ts'
 import { plainSettings } from '../../../shared/topology/effective-settings.ts'
 import { BoundsModel } from '../../support/bounds-model.ts'
+import { isNightly } from '../../support/nightly.ts'
 import type { StoreOptions } from './store-bench.ts'
 import { newFolder, removeFolders, StoreBench } from './store-bench.ts'
 
@@ -518,7 +519,7 @@ describe('random programs', () => {
     ])
   })
 
-  test('end the same in memory, on disk and over restarts', { timeout: 120_000 }, async () => {
+  test('end the same in memory, on disk and over restarts', async () => {
     await fc.assert(
       fc.property(
         fc.option(fc.integer({ min: 1, max: 4 }), { nil: undefined, freq: 2 }),
@@ -527,7 +528,7 @@ describe('random programs', () => {
         fc.array(step, { maxLength: 30 }),
         run,
       ),
-      { numRuns: Number(process.env['BOUNDS_RUNS'] ?? 15) },
+      { numRuns: isNightly ? 100 : 15 },
     )
   })
 })

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
-import { AliveSet } from '../../../core/log/alive-set.ts'
-import { DeliveryHistory } from '../../../core/log/delivery-history.ts'
+import { AliveSet } from '../../../core/model/log/alive-set.ts'
+import { DeliveryHistory } from '../../../core/model/log/delivery-history.ts'
 import { Op } from '../../../core/store/format/wal-format.ts'
 import { Checkpoint } from '../../../core/store/wal/checkpoint.ts'
 

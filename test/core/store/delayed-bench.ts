@@ -1,8 +1,8 @@
 // The delayed messages of one exchange, on a store that is run by hand.
 
 import { expect } from 'vitest'
-import { DelayedMessages } from '../../../core/delay/delayed-messages.ts'
-import { EntryCopier } from '../../../core/message/entry-copier.ts'
+import { DelayedMessages } from '../../../core/model/delay/delayed-messages.ts'
+import { EntryCopier } from '../../../core/model/message/entry-copier.ts'
 import { EntryFlag, entryWords, extentsMax, extentWords } from '../../../shared/bus/wire.ts'
 import { encodeProperties } from '../../../shared/message/properties.ts'
 import type { StoreOptions } from './store-bench.ts'

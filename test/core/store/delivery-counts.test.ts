@@ -1,7 +1,7 @@
 // What a queue remembers of single messages, over restarts: whatever became of the log meanwhile.
 
 import { afterEach, describe, expect, test } from 'vitest'
-import { acquiredOf, failedOf } from '../../../core/log/delivery-history.ts'
+import { acquiredOf, failedOf } from '../../../core/model/log/delivery-history.ts'
 import { Outcome } from '../../../shared/bus/wire.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import { longField, textField } from '../../../shared/message/value.ts'

@@ -3,7 +3,7 @@
 import { cpSync, existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import type { StreamLog } from '../../../core/log/stream-log.ts'
+import type { StreamLog } from '../../../core/model/log/stream-log.ts'
 import type { Disk } from '../../../core/store/files/disk.ts'
 import { nodeDisk } from '../../../core/store/files/disk.ts'
 import { segmentFolder, streamFolder } from '../../../core/store/files/layout.ts'

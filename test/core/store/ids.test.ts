@@ -1,10 +1,10 @@
 // Ids of messages that came before: known after a crash, those too that have left the log.
 
 import { afterEach, expect, test } from 'vitest'
-import { IdJournal } from '../../../core/dedup/id-journal.ts'
-import type { SeenId } from '../../../core/dedup/id-window.ts'
-import { IdWindow } from '../../../core/dedup/id-window.ts'
-import type { ShardState } from '../../../core/state/shard-state.ts'
+import { IdJournal } from '../../../core/model/dedup/id-journal.ts'
+import type { SeenId } from '../../../core/model/dedup/id-window.ts'
+import { IdWindow } from '../../../core/model/dedup/id-window.ts'
+import type { ShardState } from '../../../core/shard/state/shard-state.ts'
 import { newFolder, removeFolders, StoreBench } from './store-bench.ts'
 
 afterEach(removeFolders)

@@ -3,12 +3,12 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
-import { AliveSet } from '../../../core/log/alive-set.ts'
-import type { QueueLog } from '../../../core/log/log.ts'
+import { AliveSet } from '../../../core/model/log/alive-set.ts'
+import type { QueueLog } from '../../../core/model/log/log.ts'
 import type { Disk } from '../../../core/store/files/disk.ts'
 import { segmentFolder } from '../../../core/store/files/layout.ts'
 import { Random } from '../../sim/random.ts'
-import { fastDisk } from '../replica/support.ts'
+import { fastDisk } from '../cluster/replica/support.ts'
 import { newFolder, removeFolders, StoreBench, storeSeeds } from './store-bench.ts'
 
 afterEach(removeFolders)

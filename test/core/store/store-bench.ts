@@ -3,21 +3,22 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { withLocal } from '../../../core/dispatch/destinations.ts'
-import { Dispatcher } from '../../../core/dispatch/dispatch.ts'
-import type { ConsumerChannel } from '../../../core/queue/consumer.ts'
-import { Consumer } from '../../../core/queue/consumer.ts'
-import type { DeathSink } from '../../../core/queue/death.ts'
-import { DeliveryBudget } from '../../../core/queue/delivery-budget.ts'
-import type { DeliveryHolder } from '../../../core/queue/delivery-holder.ts'
-import { MessageQueue } from '../../../core/queue/message-queue.ts'
-import type { Queue } from '../../../core/queue/queue.ts'
-import { Unacked } from '../../../core/queue/unacked.ts'
-import { newDestinations } from '../../../core/state/destinations.ts'
-import { QueueFactory } from '../../../core/state/queue-factory.ts'
-import { createShardMemory } from '../../../core/state/shard-memory.ts'
-import { ShardState } from '../../../core/state/shard-state.ts'
-import type { UnloadedQueues } from '../../../core/state/storage.ts'
+import type { UnloadedQueues } from '../../../core/model/log/storage.ts'
+import { createShardMemory } from '../../../core/model/message/shard-memory.ts'
+import type { ConsumerChannel } from '../../../core/model/queue/consumer.ts'
+import { Consumer } from '../../../core/model/queue/consumer.ts'
+import type { DeathSink } from '../../../core/model/queue/death.ts'
+import { DeliveryBudget } from '../../../core/model/queue/delivery-budget.ts'
+import type { DeliveryHolder } from '../../../core/model/queue/delivery-holder.ts'
+import { MessageQueue } from '../../../core/model/queue/message-queue.ts'
+import type { Queue } from '../../../core/model/queue/queue.ts'
+import { recall, takeRecalled } from '../../../core/model/queue/recall.ts'
+import { Unacked } from '../../../core/model/queue/unacked.ts'
+import { withLocal } from '../../../core/shard/dispatch/destinations.ts'
+import { Dispatcher } from '../../../core/shard/dispatch/dispatch.ts'
+import { newDestinations } from '../../../core/shard/state/destinations.ts'
+import { QueueFactory } from '../../../core/shard/state/queue-factory.ts'
+import { ShardState } from '../../../core/shard/state/shard-state.ts'
 import type { Disk } from '../../../core/store/files/disk.ts'
 import { nodeDisk } from '../../../core/store/files/disk.ts'
 import { asideFolder, logMark, segmentFolder, walFolder } from '../../../core/store/files/layout.ts'
@@ -48,17 +49,18 @@ import { decodeHeaders } from '../../../shared/message/properties.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import type { QueueSettings } from '../../../shared/queue-settings.ts'
 import { plainSettings } from '../../../shared/topology/effective-settings.ts'
+import { firstSeed, isNightly } from '../../support/nightly.ts'
 
 /** Of checksums (see wal-format.ts). */
 export const salt = 0x5eed5a17
 
 /**
- * The seeds of a random test: `usual` many, or WARREN_STORE_SEEDS, from SIM_SEED on. Try at most 40 in one
- * run, because the garbage collector is slow to free the shared memory of crashed stores.
+ * The seeds of a random test: `usual` many, and more at night. A run takes at most 40,
+ * because the garbage collector is slow to free the shared memory of crashed stores.
  */
 export function storeSeeds(usual: number): number[] {
-  const { SIM_SEED = 1, WARREN_STORE_SEEDS = usual } = process.env
-  return Array.from({ length: Number(WARREN_STORE_SEEDS) }, (_, i) => Number(SIM_SEED) + i)
+  const length = isNightly ? Math.max(usual, 12) : usual
+  return Array.from({ length }, (_, i) => firstSeed + i)
 }
 
 const entry = new Int32Array(entryWords + 300 * extentWords)
@@ -378,8 +380,8 @@ export class StoreBench {
     const options = { tag: '', noAck: false, exclusive: false, prefetch: 0, priority: 0 }
     const consumer = new Consumer(1, this.channel, queue, options)
     consumer.slot = this.state.holders.add(consumer)
-    while (!queue.messages.recall(positions)) this.commit()
-    const rows = [...queue.messages.takeRecalled(positions)]
+    while (!recall(queue.messages, positions)) this.commit()
+    const rows = [...takeRecalled(queue.messages, positions)]
     queue.giveAgain(
       consumer,
       rows.map(([, row]) => row),

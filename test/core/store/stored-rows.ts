@@ -1,6 +1,6 @@
 // Rows of the metadata in memory, in place of LMDB.
 
-import { bindingTables } from '../../../core/routing/binding-tables.ts'
+import { bindingTables } from '../../../core/model/routing/binding-tables.ts'
 import { collectRows } from '../../../core/store/metadata/metadata-rows.ts'
 import { NoMetadata } from '../../../core/store/metadata/metadata-store.ts'
 import type { Restoration } from '../../../core/store/metadata/restoration.ts'

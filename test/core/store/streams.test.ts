@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import type { StreamLog, StreamSettings } from '../../../core/log/stream-log.ts'
+import type { StreamLog, StreamSettings } from '../../../core/model/log/stream-log.ts'
 import { nodeDisk } from '../../../core/store/files/disk.ts'
 import { streamFolder, streamMark, streamMarksFolder } from '../../../core/store/files/layout.ts'
 import { ChunkBuilder } from '../../../core/store/streams/chunk-builder.ts'
@@ -245,7 +245,7 @@ describe('recovery of a stream', () => {
     expect([...tracking.offsets]).toEqual([['x'.repeat(255), 3]])
   })
 
-  test('keeps a chunk of an earlier build, whose trailer has no checksum', () => {
+  test('keeps a chunk of release 7094209, whose trailer has no checksum', () => {
     const folder = newFolder()
     const writer = new StreamWriter(nodeDisk, folder, unlimited)
     const trailer = trackingRecord(TrackingType.sequence, 'p', 17)

@@ -3,7 +3,7 @@
 import { afterEach, expect, test } from 'vitest'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import { encodeProperties } from '../../../shared/message/properties.ts'
-import { fastDisk } from '../replica/support.ts'
+import { fastDisk } from '../cluster/replica/support.ts'
 import { newFolder, removeFolders, StoreBench } from './store-bench.ts'
 
 afterEach(removeFolders)

@@ -2,11 +2,11 @@
 // stays bounded, none is lost, none comes twice.
 
 import { afterEach, describe, expect, test } from 'vitest'
-import type { DeathReason } from '../../../core/log/delivery-history.ts'
-import { browse } from '../../../core/queue/browse.ts'
-import type { DeathSink, DyingQueue } from '../../../core/queue/death.ts'
-import { DiskScan } from '../../../core/queue/disk-scan.ts'
-import { dyingMax } from '../../../core/queue/waiting-deaths.ts'
+import type { DeathReason } from '../../../core/model/log/delivery-history.ts'
+import { browse } from '../../../core/model/queue/browse.ts'
+import type { DeathSink, DyingQueue } from '../../../core/model/queue/death.ts'
+import { DiskScan } from '../../../core/model/queue/disk-scan.ts'
+import { dyingMax } from '../../../core/model/queue/waiting-deaths.ts'
 import { Outcome } from '../../../shared/bus/wire.ts'
 import { newFolder, removeFolders, StoreBench } from './store-bench.ts'
 

@@ -14,8 +14,6 @@ export class EchoSession implements Session {
   resumes = true
   echoes = true
   deadlineAt: number = Number.POSITIVE_INFINITY
-  /** How long after its time each deadline was called. */
-  readonly lateMs: number[] = []
   flushes = 0
   closes: (Error | undefined)[] = []
 
@@ -68,7 +66,6 @@ export class EchoSession implements Session {
   onDeadline(now: number): void {
     this.calls.push('deadline')
     if (now < this.deadlineAt) throw new Error('too early')
-    this.lateMs.push(performance.now() - this.deadlineAt)
     this.deadlineAt = Number.POSITIVE_INFINITY
   }
 

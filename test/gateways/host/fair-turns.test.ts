@@ -3,8 +3,8 @@
 import { setImmediate as nextRound } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { copyChunk, recycleChunk } from '../../../gateways/host/chunk-copies.ts'
-import { ReadPace } from '../../../gateways/host/read-pace.ts'
-import { interactiveMemoryMs } from '../../../gateways/host/slice-scheduler.ts'
+import { batchMemoryMs, ReadPace } from '../../../gateways/host/scheduling/read-pace.ts'
+import { interactiveMemoryMs } from '../../../gateways/host/scheduling/slice-scheduler.ts'
 import { systemTime } from '../../../gateways/host/time-source.ts'
 import {
   bytesPerWrite,
@@ -51,13 +51,17 @@ describe('reads', () => {
     ])
   })
 
-  test('a client is eager if it mostly sends at once after an answer', () => {
-    const isEager = (...delays: number[]): boolean => {
-      const pace = new ReadPace()
-      for (let i = 0; i < 50; i++) for (const ms of delays) pace.onInteractive(ms)
-      return pace.isEager
+  test('small reads between batches do not make a client interactive, until the batches end', () => {
+    const [batching, large] = [paceAfter(100, 1, 100), paceAfter(100, 1, 100)]
+    batching.onRead(20_000, 40, 1)
+    large.onRead(20_000, 1, 1)
+    const afterSmallReads = (pace: ReadPace, ms: number): boolean => {
+      for (let i = 0; i < ms; i++) pace.onRead(100, 1, 1)
+      return pace.isInteractive
     }
-    expect([isEager(0.1, 0.1, 4), isEager(1, 1, 0.1)]).toEqual([true, false])
+    expect(afterSmallReads(large, 10)).toBe(true)
+    expect(afterSmallReads(batching, batchMemoryMs - 1)).toBe(false)
+    expect(afterSmallReads(batching, 1)).toBe(true)
   })
 
   test('the copy of a chunk is used again only after it was given back', () => {
@@ -126,7 +130,7 @@ describe('a round of the event loop', () => {
   test('sends large outboxes at once if no client has been interactive for some time', () => {
     const loop = newLoop()
     const served: number[] = []
-    loop.slices.onInteractive(now - 2 * interactiveMemoryMs, false)
+    loop.slices.onInteractive(now - 2 * interactiveMemoryMs)
     for (let i = 0; i < 4; i++) loop.touch({ ...member(served, i), out })
     loop.end()
     expect(served).toHaveLength(4)
@@ -135,7 +139,7 @@ describe('a round of the event loop', () => {
   test('sends large outboxes in steps and in order, and small ones ahead of them', async () => {
     const loop = newLoop()
     const served: number[] = []
-    loop.slices.onInteractive(now, false)
+    loop.slices.onInteractive(now)
     for (let i = 0; i < 4; i++) loop.touch({ ...member(served, i), out })
     loop.touch(member(served, -1))
     loop.end()
@@ -201,7 +205,7 @@ describe('a shard on the thread of the sockets', () => {
     [longTurnMs, 1],
   ])('whose turns take %i ms gets %i in a row beside an interactive client', async (ms, count) => {
     const { loop, shard, turns } = newThread(ms)
-    loop.slices.onInteractive(0, false)
+    loop.slices.onInteractive(0)
     for (let i = 0; i < 3; i++) shard.onDue()
     expect(turns()).toBe(count)
     await nextRound()

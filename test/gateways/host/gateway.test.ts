@@ -1,11 +1,11 @@
 import type { Socket } from 'node:net'
 import { connect, createServer } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { Connection } from '../../../gateways/host/connection.ts'
 import { Gateway } from '../../../gateways/host/gateway.ts'
 import type { ListenerPlan } from '../../../gateways/host/listener-plan.ts'
-import { interactiveMemoryMs } from '../../../gateways/host/slice-scheduler.ts'
+import { interactiveMemoryMs } from '../../../gateways/host/scheduling/slice-scheduler.ts'
 import type { TimeSource } from '../../../gateways/host/time-source.ts'
 import type { GatewayStart, ThreadReport } from '../../../shared/bus/mail.ts'
 import { Record } from '../../../shared/bus/wire.ts'
@@ -53,7 +53,11 @@ beforeEach(() => {
 afterEach(async () => {
   for (const socket of sockets) socket.destroy()
   gateway.onMail({ mail: 'shutdown', reason: 'end of test' })
-  await eventually('the gateway stops', () => reports.some(({ report }) => report === 'stopped'))
+  await eventually('the gateway stops', () => {
+    if (vi.isFakeTimers()) vi.advanceTimersByTime(500)
+    return reports.some(({ report }) => report === 'stopped')
+  })
+  vi.useRealTimers()
 })
 
 async function port(): Promise<number> {
@@ -74,6 +78,13 @@ async function client(): Promise<{ socket: Socket; session: EchoSession; text: (
   socket.on('error', () => {})
   const session = await eventually('a session', () => echo.sessions[count])
   return { socket, session, text: () => text }
+}
+
+/** When a later client has had its echo, the gateway has also seen what had reached it before. */
+async function exchangeWithOther(): Promise<void> {
+  const { socket, text } = await client()
+  socket.write('echo')
+  await eventually('the other client is answered', () => text() === 'echo')
 }
 
 /** A record that concerns nobody. */
@@ -146,7 +157,7 @@ describe('a connection', () => {
     const sent = 'x'.repeat(300_000)
     socket.write(sent)
     await eventually('the first chunk', () => session.received.length === 1)
-    await pause(50)
+    await exchangeWithOther()
     expect(session.received).toHaveLength(1)
     await eventually('all comes back', () => {
       ringGateway()
@@ -159,7 +170,7 @@ describe('a connection', () => {
     const { socket, session, text } = await client()
     session.blocked = true
     socket.end('last words')
-    await pause(50)
+    await exchangeWithOther()
     expect(session.received).toEqual([])
     ringGateway()
     await eventually('it is over', () => session.closes.length === 1)
@@ -183,7 +194,7 @@ describe('a connection', () => {
     const { socket, session } = await client()
     socket.resetAndDestroy()
     await eventually('it is over', () => session.closes.length > 0)
-    await pause(20)
+    await exchangeWithOther()
     expect(session.closes).toHaveLength(1)
     expect(session.closes[0]?.message).toContain('ECONNRESET')
   })
@@ -203,17 +214,6 @@ describe('a connection', () => {
     await eventually('the deadline', () => session.calls.includes('deadline'))
   })
 
-  test('calls a deadline on time that it was told half a second before', async () => {
-    const { session } = await client()
-    const { lateMs } = session
-    for (let i = 0; i < 5; i++) {
-      session.deadlineAt = performance.now() + 500 + i * 70
-      await eventually('the deadline', () => lateMs.length > i)
-    }
-    // Most of them: the machine may be busy with something else for a moment.
-    expect(lateMs.sort((a, b) => a - b)[2]).toBeLessThan(50)
-  })
-
   test('gives no window back while the peer does not read, and goes on when it does', async () => {
     const { socket, session, text } = await client()
     socket.pause()
@@ -229,7 +229,7 @@ describe('a connection', () => {
       sent += piece.length
       expect(sent).toBeLessThan(100_000_000)
     }
-    await pause(50)
+    await exchangeWithOther()
     expect(session.flushes).toBe(flushes)
     socket.resume()
     await eventually('all is read', () => text().length === sent)
@@ -316,9 +316,16 @@ describe('a gateway with a clock of its own', () => {
     )
   })
 
-  test('lets no time go by but what that clock says', async () => {
+  /** Opens the gateway. Its look at all deadlines, twice a second, comes only by `tick`. */
+  function openWithClock(): { move(ms: number): void; tick(): void } {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
     const calls: { readonly at: number; readonly call: () => void }[] = []
     let now = 0
+    open([plan], {
+      now: () => now,
+      wall: () => 1_700_000_000_000 + now,
+      callAt: (at, call) => calls.push({ at, call }),
+    })
     const move = (ms: number): void => {
       now += ms
       for (const each of calls.splice(0)) {
@@ -326,23 +333,35 @@ describe('a gateway with a clock of its own', () => {
         else calls.push(each)
       }
     }
-    open([plan], {
-      now: () => now,
-      wall: () => 1_700_000_000_000 + now,
-      callAt: (at, call) => calls.push({ at, call }),
-    })
+    return { move, tick: () => vi.advanceTimersByTime(500) }
+  }
+
+  test('calls a deadline on time that it was told half a second before', async () => {
+    const { move, tick } = openWithClock()
+    const { session } = await client()
+    session.deadlineAt = 570
+    move(500)
+    tick()
+    move(69)
+    expect(session.calls).toEqual([])
+    move(1)
+    expect(session.calls).toEqual(['deadline'])
+  })
+
+  test('lets no time go by but what that clock says', async () => {
+    const { move, tick } = openWithClock()
     const { session } = await client()
     expect(session.host.wall()).toBe(1_700_000_000_000)
     session.blocked = true
     session.deadlineAt = 3_600_000
     session.host.wakeAt(1000)
     move(999)
-    // The gateway looks at deadlines twice a second.
-    await pause(600)
+    tick()
     expect(session.calls).toEqual([])
     move(1)
     expect(session.calls).toEqual(['resume'])
     move(3_600_000)
+    tick()
     await eventually('the deadline', () => session.calls.includes('deadline'))
   })
 })

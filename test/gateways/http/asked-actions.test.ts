@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import type { HttpHost } from '../../../gateways/host/http-app.ts'
+import type { HttpHost } from '../../../gateways/host/http/http-app.ts'
 import type { ApiError } from '../../../gateways/http/api-error.ts'
 import { AskedActions } from '../../../gateways/http/asked-actions.ts'
 import type { NodeAction } from '../../../shared/cluster.ts'

@@ -42,11 +42,12 @@ test('no link assumes the usual port', () => {
   expect(assuming.map(([path]) => path)).toEqual([])
 })
 
-test('every Markdown page can be reached from core/guide/README.md', () => {
-  const sources = ['core', 'gateways', 'shared'].flatMap((folder) => filesBelow(folder, '.md'))
-  const missing = sources.filter(
-    (path) => !pages.has(posix.join(base, path.replace('README', 'index').replace(/md$/, 'html'))),
+test('every Markdown page can be reached from docs/README.md', async () => {
+  const { sitePath } = await import(`${root}.packaging/build/eleventy.js`)
+  const sources = ['docs', 'core', 'gateways', 'shared'].flatMap((folder) =>
+    filesBelow(folder, '.md'),
   )
+  const missing = sources.filter((path) => !pages.has(posix.join(base, sitePath(path))))
   expect(missing).toEqual([])
 })
 

@@ -3,7 +3,7 @@
 import type { ServerResponse } from 'node:http'
 import Fastify from 'fastify'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { loginRefused } from '../../../core/topology/logins.ts'
+import { loginRefused } from '../../../core/model/topology/logins.ts'
 import { Api } from '../../../gateways/http/api.ts'
 import { eventOf } from '../../../gateways/http/events/topology-events.ts'
 import { addEventRoutes } from '../../../gateways/http/routes/events.ts'

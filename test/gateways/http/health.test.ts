@@ -2,11 +2,11 @@
 
 import Fastify from 'fastify'
 import { expect, test } from 'vitest'
-import { loadConfig } from '../../../core/config/load.ts'
+import { loadConfig } from '../../../core/node/config/load.ts'
 import type { Api } from '../../../gateways/http/api.ts'
 import { addHealthRoutes } from '../../../gateways/http/routes/health.ts'
 import { createNodeWords } from '../../../shared/bus/link.ts'
-import { newNode, queueDeclare, table } from '../../core/topology/fixture.ts'
+import { newNode, queueDeclare, table } from '../../core/model/topology/fixture.ts'
 
 test.each([
   ['all-vhosts', 503],

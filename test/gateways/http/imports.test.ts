@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import type { Api } from '../../../gateways/http/api.ts'
 import { Imports } from '../../../gateways/http/definitions/imports.ts'
-import { planImport } from '../../../shared/definitions/plan.ts'
+import { planImport } from '../../../gateways/http/definitions/plan.ts'
 import { readDefinitions } from '../../../shared/definitions/reader.ts'
 import { finish } from '../../../shared/gradual.ts'
 

@@ -2,8 +2,8 @@
 
 import * as fc from 'fast-check'
 import { beforeEach, expect, test, vi } from 'vitest'
-import { LoginGuard } from '../../../core/state/login-guard.ts'
-import { loginRefused } from '../../../core/topology/logins.ts'
+import { loginRefused } from '../../../core/model/topology/logins.ts'
+import { LoginGuard } from '../../../core/shard/state/login-guard.ts'
 import type { Credentials } from '../../../gateways/login/credentials.ts'
 import {
   blockMsMax,

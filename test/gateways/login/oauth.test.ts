@@ -1,18 +1,22 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:https'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { SignJWT } from 'jose'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { IdentityProvider, SigningKey } from '../../../bench/logins/identity-provider.ts'
 import { newSigningKey, startIdentityProvider } from '../../../bench/logins/identity-provider.ts'
-import { loadConfig } from '../../../core/config/load.ts'
-import { checkPermissions } from '../../../core/doctor/files.ts'
+import { listen } from '../../../bench/logins/stand-in.ts'
+import { startWebService } from '../../../bench/logins/web-service.ts'
+import { loadConfig } from '../../../core/node/config/load.ts'
+import { checkPermissions } from '../../../core/node/doctor/files.ts'
 import { OauthBackend } from '../../../gateways/login/oauth/oauth-backend.ts'
 import type { JsonObject } from '../../../gateways/login/oauth/provider.ts'
 import { Provider } from '../../../gateways/login/oauth/provider.ts'
 import { ScopeReader } from '../../../gateways/login/oauth/scopes.ts'
 import { rightsOf } from '../../../shared/topology/rights.ts'
+import { makeCertificates } from '../../support/certificates.ts'
 import { byPassword, configOf } from './settings.ts'
 
 describe('the backend oauth2', () => {
@@ -62,7 +66,6 @@ describe('the backend oauth2', () => {
     ['exp', 1],
     ['exp', undefined],
     ['nbf', 9e9],
-    ['sub', ''],
   ])('refuses %s = %s', async (claim, value) => {
     expect(await verifier()(provider.token({ ...app, [claim]: value }))).toContain(claim)
   })
@@ -112,6 +115,82 @@ describe('the backend oauth2', () => {
     )
     expect(await verify(provider.token({ ...app, email: 'a@b' }))).toBe('a@b')
     expect(await verify(provider.token({ client_id: 'c' }))).toBe('c')
+  })
+
+  it.each([{}, { sub: '' }, { sub: 7 }])('calls the user of %j unknown', async (claims) => {
+    expect(await verifier()(provider.token(claims))).toBe('unknown')
+  })
+
+  it('takes a token without exp only if it is told to, and never an expired one', async () => {
+    const verify = verifier('require_exp=false')
+    expect(await verify(provider.token({ ...app, exp: undefined }))).toBe('app')
+    expect(await verify(provider.token({ ...app, exp: 1 }))).toContain('exp')
+  })
+
+  it('gives a token without kid the last of several keys that has none', async () => {
+    const [first, last, named] = [newSigningKey(), newSigningKey(), newSigningKey()]
+    const jwk = ({ publicKey }: SigningKey, kid?: string) => ({
+      ...publicKey.export({ format: 'jwk' }),
+      kid,
+    })
+    const { stop, url } = await startWebService((path) =>
+      JSON.stringify({
+        keys:
+          path === 'named'
+            ? [jwk(first, 'a'), jwk(last, 'b')]
+            : [jwk(first), jwk(last), jwk(named, 'c')],
+      }),
+    )
+    onTestFinished(stop)
+    const by = (key: SigningKey): string => provider.token(app, { ...key, kid: undefined as never })
+    const verify = verifier(`jwks_uri=${url}/mixed`)
+    expect(await verify(by(last))).toBe('app')
+    for (const key of [first, named]) expect(await verify(by(key))).toContain('signature')
+    expect(await verifier(`jwks_uri=${url}/named`)(by(last))).toContain('default_key')
+    expect(await verifier(`jwks_uri=${url}/named`, 'default_key=b')(by(last))).toBe('app')
+  })
+
+  it('follows five redirects to the keys', async () => {
+    const { stop, url } = await startWebService((path, _, response) => {
+      const left = Number(path) - 1
+      response.writeHead(302, { location: left === 0 ? `${provider.url}/keys` : `/${left}` })
+      return ''
+    })
+    onTestFinished(stop)
+    const token = provider.token(app)
+    expect(await verifier(`jwks_uri=${url}/5`)(token)).toBe('app')
+    await expect(verifier(`jwks_uri=${url}/6`)(token)).rejects.toThrow('more than 5 redirects')
+  })
+
+  it('follows no redirect from https to http', async () => {
+    const { caFile, remove, serverCertFile, serverKeyFile } = makeCertificates('app')
+    onTestFinished(remove)
+    const [cert, key] = [readFileSync(serverCertFile), readFileSync(serverKeyFile)]
+    const { port, stop } = await listen(
+      createServer({ cert, key }, (_, response) =>
+        response.writeHead(307, { location: `${provider.url}/keys` }).end(),
+      ),
+    )
+    onTestFinished(stop)
+    const verify = verifier(
+      `jwks_uri=https://localhost:${port}/keys`,
+      `https.cacertfile=${caFile}`,
+      'discovery.verify_https_endpoints=false',
+    )
+    await expect(verify(provider.token(app))).rejects.toThrow('redirects to a URL without https')
+    expect(provider.keyDownloads).toBe(0)
+  })
+
+  it('discovers keys only from a document below the issuer that it names', async () => {
+    const token = provider.token(app)
+    const verify = verifier()
+    for (const issuer of [`${provider.url}/oauth/token`, provider.url.slice(0, -1)]) {
+      provider.issuer = issuer
+      await expect(verify(token)).rejects.toThrow('set discovery.verify_issuer = false')
+    }
+    expect(await verifier('discovery.verify_issuer=false')(token)).toBe('app')
+    provider.issuer = `${provider.url.toUpperCase()}/`
+    expect(await verify(token)).toBe('app')
   })
 
   it('refuses forged tokens, with keys from the provider and from files', async () => {
@@ -235,6 +314,66 @@ it('endpoints come from the settings, or from a discovery document at another pl
   const provider = new Provider(config, expect.unreachable, url, `${url}/other`)
   expect(String(await provider.endpoint('token_endpoint'))).toBe('https://a/other/7')
   expect(String(await provider.endpoint('end_session_endpoint'))).toBe('https://b/out')
+})
+
+it('a discovered endpoint needs https, unless that check is off', async () => {
+  const { stop, url } = await startWebService(() =>
+    JSON.stringify({ issuer: url, jwks_uri: 'https://a/keys', token_endpoint: 'http://a/token' }),
+  )
+  onTestFinished(stop)
+  const keysWith = (...settings: string[]): Promise<URL> =>
+    new Provider(configOf(...settings), expect.unreachable, url).endpoint('jwks_uri')
+  await expect(keysWith()).rejects.toThrow('token_endpoint is no https URL')
+  expect(String(await keysWith('auth_oauth2.discovery.verify_https_endpoints=false'))).toBe(
+    'https://a/keys',
+  )
+})
+
+describe('scopes with regular expressions', () => {
+  const reader = new ScopeReader(
+    configOf('auth_oauth2.resource_server_id=w', 'auth_oauth2.scope_pattern_syntax=regex'),
+  )
+  const rightsBy = (scope: string) =>
+    rightsOf({
+      kind: 'scopes',
+      scopes: reader.read({ sub: 'a.+', scope: `w.read:${scope}` }).permissions,
+    })
+
+  it.each([
+    ['v.1|other/q-[0-9]+', 'q-12', true],
+    ['.*/q-[0-9]+', 'q-12x', false],
+    ['.*/a|b', 'ab', false],
+    ['.*/^a$', 'a', true],
+    ['v/.*', 'a', false],
+    ['.*/a\\x2Fb', 'a/b', true],
+    ['.*/(?!amq).*', 'own', true],
+    ['.*/(?!amq).*', 'amq.gen', false],
+    ['.*/{vhost}-{sub}', 'v.1-a.+', true],
+    ['.*/{vhost}-{sub}', 'vx1-a.+', false],
+    ['.*/{vhost}-{sub}', 'v.1-abc', false],
+    ['.*/a{2}', 'aa', false],
+    ['.*/{none}.*', '{none}', false],
+    ['.*/(?i)a', 'A', false],
+    ['.*/x)|(a', 'ba', false],
+    ['*/*', 'a', false],
+    ['.*/^?a', 'ba', false],
+  ])('read:%s for the queue %s is %s', (scope, name, expected) => {
+    expect(rightsBy(scope).allows('v.1', { kind: 'queue', name, access: 'read' })).toBe(expected)
+  })
+
+  it('allow routing keys by their third part', () => {
+    const topic = { kind: 'topic', name: 'x', access: 'read', key: 'a.b' } as const
+    const scopes = ['.*/x', '.*/x/a', '.*/x/a\\..+', '.*/x/.*']
+    expect(scopes.map((each) => rightsBy(each).allows('v', topic))).toEqual([
+      false,
+      false,
+      true,
+      true,
+    ])
+    expect(scopes.filter((each) => rightsBy(each).allowsEveryTopic('v', 'x', 'read'))).toEqual([
+      '.*/x/.*',
+    ])
+  })
 })
 
 describe('rich authorization requests', () => {

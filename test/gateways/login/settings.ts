@@ -1,6 +1,6 @@
 // What the tests of single backends share.
 
-import { loadConfig } from '../../../core/config/load.ts'
+import { loadConfig } from '../../../core/node/config/load.ts'
 import type { LoginRequest } from '../../../gateways/login/backend.ts'
 import type { Config } from '../../../shared/config/schema.ts'
 import { withVariables } from '../../support/directory.ts'

@@ -1,5 +1,5 @@
 // Stream clients may publish any bytes. These are messages with a few bytes changed, on their way out of a stream and
-// into another. FUZZ_RUNS=1000000 gives the long form.
+// into another.
 
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -8,6 +8,7 @@ import { EntryFlag } from '../../../shared/bus/wire.ts'
 import { decodeProperties } from '../../../shared/message/properties.ts'
 import { asAmqp10, extremeAnnotations } from '../../attack/extreme-messages.ts'
 import { bodySource } from '../../support/body-source.ts'
+import { isNightly } from '../../support/nightly.ts'
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex')
 const short = [
@@ -53,5 +54,5 @@ test('a damaged message is converted without an exception, and takes in no other
       expect(convert(message, 0x40, flags)).toBe(convert(message, 1, flags))
     },
   )
-  await fc.assert(property, { numRuns: Number(process.env['FUZZ_RUNS'] ?? 3000) })
+  await fc.assert(property, { numRuns: isNightly ? 100_000 : 3000 })
 })

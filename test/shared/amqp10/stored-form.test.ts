@@ -216,10 +216,10 @@ describe('the stored form of a message', () => {
     expect(next?.properties.appId).toBe('a')
   })
 
-  test('gives no routing key that is not UTF-8', () => {
+  test('keeps a routing key that is not UTF-8', () => {
     const message = encode('', '~', {}, Buffer.of())
     message[message.indexOf('~')] = 0xff
-    expect(decode(message).key).toBe('')
+    expect(decode(message).key).toBe('\ufffd')
   })
 
   test('takes any bytes for a body where there are no sections', async () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { pageDiscarder } from '../../../shared/allocator.ts'
 import { Arena, createArena } from '../../../shared/bus/arena.ts'
 import { IdleSlabs } from '../../../shared/bus/idle-slabs.ts'
+import { pageDiscarder } from '../../../shared/system/allocator.ts'
 
 const slabSize = 256 * 1024
 

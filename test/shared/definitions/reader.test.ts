@@ -25,12 +25,16 @@ describe('a definitions file', () => {
 
   test('of a version before 3.6 has MD5 hashes without saying so', () => {
     const { hashing_algorithm: _, ...old } = user
-    const algorithmIn = (version: string): unknown =>
-      read({ rabbit_version: version, users: [old] }).users[0]?.hashingAlgorithm
+    const algorithmIn = (version: string, bytes = 36): unknown =>
+      read({
+        rabbit_version: version,
+        users: [{ ...old, password_hash: Buffer.alloc(bytes).toString('base64') }],
+      }).users[0]?.hashingAlgorithm
     expect(algorithmIn('3.5.7')).toBe('rabbit_password_hashing_md5')
     expect(algorithmIn('3.6.0')).toBe('rabbit_password_hashing_sha256')
     expect(algorithmIn('3.10.1')).toBe('rabbit_password_hashing_sha256')
     expect(algorithmIn('4.0.5')).toBe('rabbit_password_hashing_sha256')
+    expect(algorithmIn('4.4.0', 48)).toBeUndefined()
   })
 
   test('names the type of a queue in its arguments, in a field, or not at all', () => {

@@ -3,6 +3,7 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
 import { Reader } from '../../../shared/bytes/reader.ts'
+import { Writer } from '../../../shared/bytes/writer.ts'
 import { readValue } from '../../../shared/message/field-table.ts'
 import type { BasicProperties } from '../../../shared/message/properties.ts'
 import {
@@ -12,7 +13,7 @@ import {
   PropertyScan,
   withHeaders,
   withoutHeader,
-  withReplyTo,
+  writeWithReplyTo,
 } from '../../../shared/message/properties.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import { fieldOf, longField, textField } from '../../../shared/message/value.ts'
@@ -197,10 +198,12 @@ describe('rewriting properties', () => {
     expect(decodeHeaders(bytes, 0, bytes.length)).toEqual([])
   })
 
-  test('withReplyTo sets or replaces reply-to alone', async () => {
+  test('writeWithReplyTo sets or replaces reply-to alone', async () => {
     await fc.assert(
       fc.property(properties, text, (given, replyTo) => {
-        const out = withReplyTo(...placed(encodeProperties(given)), replyTo)
+        const writer = new Writer()
+        writeWithReplyTo(writer, ...placed(encodeProperties(given)), replyTo)
+        const out = writer.finish()
         expect(decodeProperties(out, 0, out.length)).toEqual({ ...given, replyTo })
       }),
     )

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { createShardCounters, ShardCounters } from '../../../core/state/shard-counters.ts'
+import { createShardCounters, ShardCounters } from '../../../core/shard/state/shard-counters.ts'
 import { WrittenCounters } from '../../../shared/statistics/written-counters.ts'
 
 test('a reader asks a shard for the counters of what it has answered, and waits for them', async () => {

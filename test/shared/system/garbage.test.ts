@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { limitHeapGrowth } from '../../shared/garbage.ts'
+import { limitHeapGrowth } from '../../../shared/system/garbage.ts'
 
 test('the growth of the heap is limited once it is large, by a flag that this Node.js has', () => {
   const v8 = process.getBuiltinModule('node:v8')

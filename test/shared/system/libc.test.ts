@@ -1,12 +1,12 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { usesGlibc } from '../support/process-tree.ts'
-import { root } from '../support/source-tree.ts'
+import { usesGlibc } from '../../support/process-tree.ts'
+import { root } from '../../support/source-tree.ts'
 
 const imported = `import('${root}test/support/register-typescript.js')
   .then(({ registerTypeScript }) => registerTypeScript())
-  .then(() => import('${root}shared/libc.ts'))`
+  .then(() => import('${root}shared/system/libc.ts'))`
 
 // The broker of a cluster's leader runs in a thread, which ends with each hand-over.
 test.runIf(usesGlibc)('threads call the library at once, and nothing warns', async () => {

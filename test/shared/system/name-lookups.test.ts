@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { lookupWaitMs, serialLookups, sharedLookups } from '../../shared/name-lookups.ts'
+import { lookupWaitMs, serialLookups, sharedLookups } from '../../../shared/system/name-lookups.ts'
 
 const all = { all: true } as const
 const found = [{ address: '192.0.2.1', family: 4 }]

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { residentBytes } from '../../shared/resident-bytes.ts'
+import { residentBytes } from '../../../shared/system/resident-bytes.ts'
 
 test('the last size of the process holds while no file descriptor is left', () => {
   const before = residentBytes(readFileSync)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { loadConfig } from '../../../core/config/load.ts'
+import { loadConfig } from '../../../core/node/config/load.ts'
 import type { PasswordRules } from '../../../shared/topology/passwords.ts'
 import { passwordProblem } from '../../../shared/topology/passwords.ts'
 

@@ -1,7 +1,7 @@
 // A topology told as changes makes the same again, from nothing or from any other.
 
 import { expect, test } from 'vitest'
-import { bindingTables } from '../../../core/routing/binding-tables.ts'
+import { bindingTables } from '../../../core/model/routing/binding-tables.ts'
 import { Topology } from '../../../shared/topology/topology.ts'
 import { catchUp, describeTopology, summarize } from '../../../shared/topology/topology-catch-up.ts'
 import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
@@ -100,10 +100,14 @@ function topologyOf(changes: readonly TopologyChange[], secret = 'secret'): Topo
 /** Returns the kinds of the changes that it has taken. */
 function caughtUp(behind: Topology, ahead: Topology, sendsDigests = true): string[] {
   const applied: string[] = []
-  catchUp(behind, describeTopology(ahead, sendsDigests ? summarize(behind) : {}), (change) => {
-    applied.push(change.change)
-    behind.apply(change)
-  })
+  catchUp(
+    behind,
+    describeTopology(ahead, sendsDigests ? summarize(behind) : { queueDigests: [] }),
+    (change) => {
+      applied.push(change.change)
+      behind.apply(change)
+    },
+  )
   expect(lines(changesThatMake(behind))).toEqual(lines(changesThatMake(ahead)))
   return applied
 }
@@ -149,6 +153,14 @@ test('catches up with a queue that was replaced by one with the same name and bi
     'queueDeclared',
     'bound',
   ])
+})
+
+test('catches up with a queue that was altered, and keeps it', () => {
+  const flags = { hasQuorumLevels: true, fillsScheduledLevel: false, isUnsorted: true }
+  const altered = { change: 'queueAltered', vhost: 1, name: 'q1', arguments: [] } as const
+  const alteration = { revision: 1, earlier: [[]], ...flags }
+  const wanted = topologyOf([...made, { ...altered, type: 'classic', alteration }])
+  expect(caughtUp(topologyOf(made), wanted)).toEqual(['queueAltered'])
 })
 
 const toQ1 = { ...bound, destinationKind: 'queue', destination: 'q1' } as const

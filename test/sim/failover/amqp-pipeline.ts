@@ -33,6 +33,8 @@ type Kind = keyof typeof queueArguments
 interface Pipeline {
   readonly exchange: string
   readonly isDelayed: boolean
+  /** Each message has a delivery time. */
+  readonly isScheduled: boolean
   readonly confirmed: string[]
 }
 
@@ -41,6 +43,7 @@ export function createPipeline(cluster: SimCluster): SimClient[] {
   const pipeline = {
     exchange: `exchange-${random.below(100)}`,
     isDelayed: random.chance(0.2),
+    isScheduled: random.chance(0.3),
     confirmed: [],
   }
   const clients: SimClient[] = [0, 1].map(
@@ -48,7 +51,7 @@ export function createPipeline(cluster: SimCluster): SimClient[] {
   )
   for (let left = random.between(1, 4); left > 0; left--) {
     const kind = random.pick(Object.keys(queueArguments)) as Kind
-    const queue = new QueueLedger(`${kind}-${left}`)
+    const queue = new QueueLedger(`${kind}-${left}`, !pipeline.isScheduled)
     for (let count = kind === 'stream' ? 1 : random.between(1, 2); count > 0; count--)
       queue.consumers.push(
         new Consumer(cluster, `consumer-${count}-of-${queue.name}`, pipeline, queue, kind),
@@ -77,7 +80,7 @@ class Publisher extends AmqpClient {
 
   protected *script(): Task {
     const { cluster, random, unconfirmed } = this
-    const { exchange, isDelayed } = this.pipeline
+    const { exchange, isDelayed, isScheduled } = this.pipeline
     unconfirmed.clear()
     yield* this.logIn()
     yield* this.call(this.isTransactional ? 'tx.select' : 'confirm.select')
@@ -86,7 +89,12 @@ class Publisher extends AmqpClient {
       if (cluster.hasTraffic && unconfirmed.size < 20) {
         const body = `${this.name}/${this.connections} ${++tag}`
         unconfirmed.set(tag, body)
-        const headers = { 'x-deduplication-header': body, ...(isDelayed && { 'x-delay': 50 }) }
+        const time = BigInt(Math.ceil(cluster.scheduler.wall()) + 300)
+        const headers = {
+          'x-deduplication-header': body,
+          ...(isDelayed && { 'x-delay': 50 }),
+          ...(isScheduled && { 'x-opt-delivery-time': time }),
+        }
         this.publish(exchange, '', body.padEnd(random.chance(0.02) ? 30_000 : (tag % 2) * 300), {
           headers,
           mandatory: !isDelayed,

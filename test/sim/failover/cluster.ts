@@ -2,7 +2,7 @@
 // are left out, since sim/feed covers them: a new leader simply finds what the last one has written.
 
 import { MemoryDisk } from '../../../core/embedded/storage/memory-disk.ts'
-import { replyIdMin } from '../../../core/state/queue-table.ts'
+import { replyIdMin } from '../../../core/shard/state/queue-table.ts'
 import type { Config } from '../../../shared/config/schema.ts'
 import { groupOfShard, registryGroup } from '../../../shared/placement.ts'
 import { SimGateway } from './gateway.ts'

@@ -2,7 +2,7 @@
 // they wait for.
 
 import { setImmediate } from 'node:timers/promises'
-import { loadConfig } from '../../../core/config/load.ts'
+import { loadConfig } from '../../../core/node/config/load.ts'
 import { Random } from '../random.ts'
 import { check, Violation } from '../violation.ts'
 import { createPipeline } from './amqp-pipeline.ts'

@@ -1,8 +1,8 @@
 // The gateway of one node: real sessions behind a real bridge and journal. It follows the leaders as
-// core/cluster-node/gateway-uplinks.ts does.
+// core/cluster/node/gateway-uplinks.ts does.
 
-import type { GroupJournal } from '../../../core/failover/group-journal.ts'
-import { SessionJournal } from '../../../core/failover/session-journal.ts'
+import type { GroupJournal } from '../../../core/cluster/failover/group-journal.ts'
+import { SessionJournal } from '../../../core/cluster/failover/session-journal.ts'
 import type { Protocol } from '../../../gateways/host/protocol.ts'
 import { mqtt } from '../../../gateways/mqtt/index.ts'
 import { Bridge } from '../../../shared/bus/bridge.ts'

@@ -1,17 +1,17 @@
 // The leader of one group of shards: real shards and logs, on a disk in memory that stands for the replicated files.
-// It starts, hands over and treats gateways as core/cluster-node/leader-broker.ts and remote-gateways.ts do.
+// It starts, hands over and treats gateways as core/cluster/node/leader-broker.ts and remote-gateways.ts do.
 
 import { MessageChannel } from 'node:worker_threads'
-import { LostLinks } from '../../../core/failover/succession.ts'
-import type { Declarations } from '../../../core/registry/declarations.ts'
-import { deleteNonDurable } from '../../../core/registry/non-durable.ts'
-import { provision, registrySettings } from '../../../core/registry/provision.ts'
+import { LostLinks } from '../../../core/cluster/failover/succession.ts'
+import { shardStarts } from '../../../core/node/supervisor/shard-starts.ts'
+import type { Declarations } from '../../../core/shard/registry/declarations.ts'
+import { deleteNonDurable } from '../../../core/shard/registry/non-durable.ts'
+import { provision, registrySettings } from '../../../core/shard/registry/provision.ts'
 import { Shard } from '../../../core/shard/shard.ts'
 import { PackedChanges } from '../../../core/store/metadata/packed-changes.ts'
 import { restore } from '../../../core/store/metadata/restoration.ts'
 import { applyBatches } from '../../../core/store/metadata/row-batch.ts'
 import type { WalLog } from '../../../core/store/wal/wal-log.ts'
-import { shardStarts } from '../../../core/supervisor/shard-starts.ts'
 import { Arena, createArena } from '../../../shared/bus/arena.ts'
 import { Bridge } from '../../../shared/bus/bridge.ts'
 import { createDoorbell } from '../../../shared/bus/doorbell.ts'

@@ -1,6 +1,6 @@
-// Connects a shard with one of another leader through the real journal, as core/cluster-node/peer-connection.ts does.
+// Connects a shard with one of another leader through the real journal, as core/cluster/node/peer-connection.ts does.
 
-import { PeerJournal } from '../../../core/failover/peer-journal.ts'
+import { PeerJournal } from '../../../core/cluster/failover/peer-journal.ts'
 import { Arena } from '../../../shared/bus/arena.ts'
 import { Bridge, standInEnds } from '../../../shared/bus/bridge.ts'
 import { createDoorbell } from '../../../shared/bus/doorbell.ts'

@@ -12,8 +12,12 @@ export class QueueLedger {
   /** The messages that a consumer has, or has acknowledged, and so has no reason to expect again. */
   private readonly taken: Set<string> = new Set()
 
-  constructor(name: string) {
+  /** A message that comes after its delivery time can overtake others. */
+  private readonly keepsOrder: boolean
+
+  constructor(name: string, keepsOrder: boolean) {
     this.name = name
+    this.keepsOrder = keepsOrder
   }
 
   onDelivery(body: string, isOrderly: boolean): void {
@@ -22,7 +26,7 @@ export class QueueLedger {
     if (consumers.every(({ connections, roams }) => connections === 1 && !roams)) {
       const previous = body.replace(/\d+$/, (number) => String(Number(number) - 1))
       const isInOrder = consumers.length > 1 || previous.endsWith(' 0') || seen.has(previous)
-      check(isInOrder, () => `${name} has delivered ${body} before ${previous}`)
+      check(isInOrder || !this.keepsOrder, () => `${name} has delivered ${body} before ${previous}`)
       check(!isOrderly || !taken.has(body), () => `${name} has delivered ${body} twice`)
     }
     seen.add(body)

@@ -1,4 +1,4 @@
-// Copies of core/cluster/ with one rule broken in each, to see that the simulator finds out.
+// Copies of core/cluster/rules/ with one rule broken in each, to see that the simulator finds out.
 
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -80,7 +80,7 @@ export const mistakes: Readonly<Record<string, readonly Edit[]>> = {
   ],
 }
 
-const core = fileURLToPath(new URL('../../../dist/core/', import.meta.url))
+const cluster = fileURLToPath(new URL('../../../dist/core/cluster/', import.meta.url))
 
 /** Runs `use` with rules that have these mistakes. `npm run build` must have run. */
 export async function withBroken<T>(
@@ -88,9 +88,9 @@ export async function withBroken<T>(
   use: (rules: Rules) => Promise<T>,
 ): Promise<T> {
   // Beside the right ones, so that they find the same files.
-  const folder = mkdtempSync(join(core, 'broken-'))
+  const folder = mkdtempSync(join(cluster, 'broken-'))
   try {
-    cpSync(join(core, 'cluster'), folder, { recursive: true })
+    cpSync(join(cluster, 'rules'), folder, { recursive: true })
     for (const [name, right, wrong] of edits) {
       const file = join(folder, `${name}.js`)
       const text = readFileSync(file, 'utf8')

@@ -1,15 +1,15 @@
 // Three members share a feed, while they are killed, stopped and cut off, and the streams fail. The
 // same seed gives the same run.
 
-import type { Leader } from '../../../core/cluster/leader.ts'
-import type { Member, MemberParts } from '../../../core/cluster/member.ts'
+import type { Leader } from '../../../core/cluster/rules/leader.ts'
+import type { Member, MemberParts } from '../../../core/cluster/rules/member.ts'
 import { Random } from '../random.ts'
 import { groupOf, Ledger } from './ledger.ts'
 import { MemoryFeeds, salt } from './memory-feed.ts'
 import { MemoryLog } from './memory-log.ts'
 import { SimProcess, VirtualTime } from './virtual-time.ts'
 
-/** The rules that are judged: those of core/cluster/, or a broken copy of them. */
+/** The rules that are judged: those of core/cluster/rules/, or a broken copy of them. */
 export interface Rules {
   readonly Member: new (parts: MemberParts) => Member
 }

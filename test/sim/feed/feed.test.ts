@@ -1,7 +1,7 @@
 // Some seeds of the simulator of feeds; `npm run sim -- --only feed --seeds 10000` runs more.
 
 import { describe, expect, test } from 'vitest'
-import { Member } from '../../../core/cluster/member.ts'
+import { Member } from '../../../core/cluster/rules/member.ts'
 import { mistakes, withBroken } from './broken-rules.ts'
 import { runFeed } from './feed-run.ts'
 

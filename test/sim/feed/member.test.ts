@@ -1,7 +1,7 @@
 // Single situations of a member, on the streams and in the time of the simulator.
 
 import { expect, test, vi } from 'vitest'
-import { Member } from '../../../core/cluster/member.ts'
+import { Member } from '../../../core/cluster/rules/member.ts'
 import { buildBlock, feedStart, restoredEpoch } from '../../../core/store/format/feed-record.ts'
 import { Random } from '../random.ts'
 import { MemoryFeeds, salt } from './memory-feed.ts'

@@ -8,7 +8,7 @@ import type {
   FeedNotice,
   FeedStream,
   StoredRecord,
-} from '../../../core/cluster/feed.ts'
+} from '../../../core/cluster/rules/feed.ts'
 import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
 import { parseRecord } from '../../../core/store/format/feed-record.ts'
 import type { Random } from '../random.ts'

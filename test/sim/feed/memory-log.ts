@@ -1,6 +1,6 @@
 // A member's own log, on a disk in memory that outlives its processes.
 
-import type { SyncedLog } from '../../../core/cluster/member.ts'
+import type { SyncedLog } from '../../../core/cluster/rules/member.ts'
 import type { BlockId, FeedBlock } from '../../../core/store/format/feed-record.ts'
 import { feedStart } from '../../../core/store/format/feed-record.ts'
 

@@ -289,10 +289,12 @@ export class BrokerModel {
 
   private release(held: DelayedMessage): void {
     this.state.delayed = this.state.delayed.filter((each) => each !== held)
-    // When a refused message is tried again is left open. core/dispatch/delayed-refusals.test.ts is about those.
+    // When a refused message is tried again is left open. core/shard/dispatch/delayed-refusals.long.test.ts is about those.
     const answer = (place: string, isTaken: boolean): void => {
-      if (!isTaken && this.settingsOf(this.queue(place)).overflow === 'reject-publish')
-        this.isUnclear = true
+      if (isTaken) return
+      const { deadLetterExchange, overflow } = this.settingsOf(this.queue(place))
+      // Without an exchange for dead letters, `reject-publish-dlx` only refuses.
+      if (overflow === 'reject-publish' || deadLetterExchange === undefined) this.isUnclear = true
     }
     this.send(held.copy, answer, undefined, held.exchange)
   }

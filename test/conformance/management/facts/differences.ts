@@ -48,4 +48,4 @@ export function differencesTables(): string {
     .join('\n\n')
 }
 
-const tableHead = ['| | RabbitMQ 4.0.5 | Warren | Why |', '|---|---|---|---|']
+const tableHead = ['| | RabbitMQ 4.3.6 | Warren | Why |', '|---|---|---|---|']

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { ItemReader, ItemWriter, recordOf } from '../../../core/failover/bridge-items.ts'
-import { Record } from '../../../shared/bus/wire.ts'
+import { ItemReader, ItemWriter, recordOf } from '../../../../core/cluster/failover/bridge-items.ts'
+import { Record } from '../../../../shared/bus/wire.ts'
 import { withEntry } from './journal-rig.ts'
 
 const records = [

@@ -1,13 +1,13 @@
 // The journal of a gateway whose two shards have different leaders.
 
 import { expect, test } from 'vitest'
-import { ItemWriter, recordOf } from '../../../core/failover/bridge-items.ts'
-import type { GroupJournal } from '../../../core/failover/group-journal.ts'
-import { SessionJournal } from '../../../core/failover/session-journal.ts'
-import { pack } from '../../../shared/bus/control.ts'
-import { Alarm } from '../../../shared/bus/link.ts'
-import { EntryFlag, Record } from '../../../shared/bus/wire.ts'
-import { itemsOf, withEntry } from './journal-rig.ts'
+import { ItemWriter, recordOf } from '../../../../core/cluster/failover/bridge-items.ts'
+import type { GroupJournal } from '../../../../core/cluster/failover/group-journal.ts'
+import { SessionJournal } from '../../../../core/cluster/failover/session-journal.ts'
+import { pack } from '../../../../shared/bus/control.ts'
+import { Alarm } from '../../../../shared/bus/link.ts'
+import { EntryFlag, Record } from '../../../../shared/bus/wire.ts'
+import { firstLeader, itemsOf, withEntry } from './journal-rig.ts'
 
 function bytesOf(write: (writer: ItemWriter) => void): Buffer {
   const writer = new ItemWriter()
@@ -24,7 +24,7 @@ function twoGroups() {
     )
   /** `answer` replies to all that the new leader of a group has got by now, and returns the names of those ops. */
   const attach = (number: number) => {
-    const reader = groupOf(number).attach((path) => path)
+    const reader = groupOf(number).attach((path) => path, firstLeader)
     const answer = (): string[] =>
       itemsOf(groupOf(number).toLeader).map(({ request = 0, said }) => {
         if (request !== 0)
@@ -61,7 +61,7 @@ test('the ring of each shard with a consumer says where the deliveries of the ol
   for (const [number, shard] of group.shards)
     for (const op of ['openConnection', 'openChannel', 'consume'].slice(0, number + 1))
       shard.onGatewayRequest(0, Buffer.from(pack({ op, ...ids })))
-  group.attach((path) => path)
+  group.attach((path) => path, firstLeader)
   expect(itemsOf(journal.toGateway)).toMatchObject(
     [[0, 1, 2], [2]].map((shards) => ({ said: { event: 'leaderChanged', shards } })),
   )
@@ -69,15 +69,15 @@ test('the ring of each shard with a consumer says where the deliveries of the ol
 
 test('a new leader hears of connections only when the new registry has checked them', () => {
   const { groupOf, gateway, attach, leaders } = twoGroups()
-  // With such a queue, the connection is restored on every shard.
-  gateway(0, { op: 'queueDeclare', connection: 1, autoDelete: true }, 2)
-  leaders[0].answer()
+  // With a subscription there, the connection is restored on the other shard at once.
+  gateway(1, { op: 'streamSubscribe', connection: 1, subscription: 1 })
+  leaders[1].answer()
   groupOf(0).setServing(false)
   groupOf(0).toLeader.take()
   const other = attach(1)
   const registry = attach(0)
   expect([other.answer(), registry.answer()]).toEqual([[], ['openConnection']])
-  expect(other.answer()).toEqual(['openConnection', 'restored'])
+  expect(other.answer()).toEqual(['openConnection', 'streamSubscribe', 'restored'])
 })
 
 test('publishers stay blocked while any leader has an alarm', () => {
@@ -153,10 +153,6 @@ test.each<[string, Use]>([
   [
     'a global prefetch',
     ({ gateway }) => gateway(1, { op: 'globalPrefetch', channel: 1, limit: 1 }),
-  ],
-  [
-    'an auto-delete queue',
-    ({ gateway }) => gateway(0, { op: 'queueDeclare', connection: 1, autoDelete: true }, 2),
   ],
 ])('a new leader hears at once of a connection with %s', (_, use) => {
   const rig = withChannel()

@@ -1,18 +1,25 @@
 // A journal between a scripted gateway and scripted leaders. Real clients meet it in test/cluster/.
 
-import { ItemReader, ItemWriter, recordOf } from '../../../core/failover/bridge-items.ts'
-import type { GroupJournal } from '../../../core/failover/group-journal.ts'
-import { SessionJournal } from '../../../core/failover/session-journal.ts'
-import type { Succession } from '../../../core/failover/succession.ts'
-import type { BridgeMeta } from '../../../shared/bus/bridge-wire.ts'
-import { pack, unpack } from '../../../shared/bus/control.ts'
-import { Record } from '../../../shared/bus/wire.ts'
+import { ItemReader, ItemWriter, recordOf } from '../../../../core/cluster/failover/bridge-items.ts'
+import type { GroupJournal } from '../../../../core/cluster/failover/group-journal.ts'
+import { SessionJournal } from '../../../../core/cluster/failover/session-journal.ts'
+import type { Succession } from '../../../../core/cluster/failover/succession.ts'
+import type { BridgeMeta } from '../../../../shared/bus/bridge-wire.ts'
+import { pack, unpack } from '../../../../shared/bus/control.ts'
+import { Record } from '../../../../shared/bus/wire.ts'
 
 export interface Item {
   readonly request?: number
   readonly said?: object
   readonly record?: Buffer
   readonly meta?: BridgeMeta
+}
+
+export const firstLeader: Succession = {
+  epoch: 1,
+  previous: 0,
+  stoppedCleanly: false,
+  lostLinks: { own: 0, previous: 0 },
 }
 
 /** Sends in small pieces, so that every item is cut somewhere. */
@@ -76,7 +83,7 @@ export function rig(login: object = {}): Rig {
     leader({ request: 9, said: answer })
   }
   const restored: object[] = []
-  const succession = { epoch: 0, stoppedCleanly: false }
+  const succession = { epoch: 0, stoppedCleanly: false, lostLinks: firstLeader.lostLinks }
   const takeOver = (answer: object = {}, onRequest?: (said: object) => void): Item[] => {
     journal.toLeader.take()
     journal.toGateway.take()

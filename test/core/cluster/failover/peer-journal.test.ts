@@ -1,9 +1,9 @@
 // Two journals with a link between them, and a scripted shard behind each.
 
 import { expect, test } from 'vitest'
-import { recordOf, wordOf } from '../../../core/failover/bridge-items.ts'
-import { PeerJournal } from '../../../core/failover/peer-journal.ts'
-import { EntryFlag, Judged, Record } from '../../../shared/bus/wire.ts'
+import { recordOf, wordOf } from '../../../../core/cluster/failover/bridge-items.ts'
+import { PeerJournal } from '../../../../core/cluster/failover/peer-journal.ts'
+import { EntryFlag, Judged, Record } from '../../../../shared/bus/wire.ts'
 import type { Item } from './journal-rig.ts'
 import { itemsOf, send, withEntry } from './journal-rig.ts'
 
@@ -196,13 +196,6 @@ test('a registry uses only the digests of the shard on its latest link', () => {
   next.reply({ peer: 'describeTopology', queueDigests: ['next'] })
   toNext()
   expect(itemsOf(registry.journal.toShard)).toMatchObject([{ said: { queueDigests: ['next'] } }])
-})
-
-test('a registry waits for no digests from a shard of an older version', () => {
-  const registry = new Side(0, 1)
-  registry.journal.attach(false)
-  registry.ask(1, { peer: 'recover' })
-  expect(itemsOf(registry.journal.toShard)[0]?.said).toEqual({ peer: 'describeTopology' })
 })
 
 test('a leader that hands over has answered all that it has got, so nothing arrives twice', () => {

@@ -1,14 +1,14 @@
 // What the journal repeats to a new leader, and which connections it closes.
 
 import { expect, test } from 'vitest'
-import type { ItemWriter } from '../../../core/failover/bridge-items.ts'
-import { recordOf, wordOf } from '../../../core/failover/bridge-items.ts'
-import type { GroupJournal } from '../../../core/failover/group-journal.ts'
-import { SessionJournal } from '../../../core/failover/session-journal.ts'
-import { pack } from '../../../shared/bus/control.ts'
-import { EntryFlag, Record } from '../../../shared/bus/wire.ts'
+import type { ItemWriter } from '../../../../core/cluster/failover/bridge-items.ts'
+import { recordOf, wordOf } from '../../../../core/cluster/failover/bridge-items.ts'
+import type { GroupJournal } from '../../../../core/cluster/failover/group-journal.ts'
+import { SessionJournal } from '../../../../core/cluster/failover/session-journal.ts'
+import { pack } from '../../../../shared/bus/control.ts'
+import { EntryFlag, Record } from '../../../../shared/bus/wire.ts'
 import type { Item } from './journal-rig.ts'
-import { itemsOf, rig, withEntry } from './journal-rig.ts'
+import { firstLeader, itemsOf, rig, withEntry } from './journal-rig.ts'
 
 test('a new leader gets the unconfirmed publishes, and then the unanswered requests that change nothing', () => {
   const { journal, gateway, leader, takeOver } = rig()
@@ -104,14 +104,11 @@ test('an MQTT client gets its subscriptions again, unless another has its client
   expect(itemsOf(journal.toGateway).at(-1)).toMatchObject({ said: { event: 'connectionClosed' } })
 })
 
-test.each([
-  ['answers', true],
-  ['is too old to answer', false],
-])('the wait for a client id ends with its connection if the leader %s', (_, isAnswered) => {
+test('the wait for a client id ends with its connection', () => {
   const { journal, gateway, leader, call, takeOver } = rig({ clientId: 'device' })
   const answer = { request: 2, said: { taken: false } }
   gateway({ request: 2, said: { op: 'takeClientId', connection: 1, name: 'device' } })
-  if (isAnswered) leader(answer)
+  leader(answer)
   call({ op: 'closeConnection', connection: 1 })
   expect(itemsOf(journal.toGateway).filter(({ request }) => request === 2)).toEqual([answer])
   expect([journal.isSettled(), takeOver()]).toEqual([true, []])
@@ -128,7 +125,7 @@ test('a client id is taken back only when the new leader has opened the connecti
   const { journal, call } = rig({ clientId: 'device' })
   call({ op: 'takeClientId', connection: 1, name: 'device' }, { taken: true })
   journal.toLeader.take()
-  journal.attach((path) => path)
+  journal.attach((path) => path, firstLeader)
   expect(itemsOf(journal.toLeader)).toMatchObject([{ said: { op: 'openConnection' } }])
 })
 
@@ -174,7 +171,7 @@ test('an auto-delete queue whose consumer was on another shard is not asked for 
   call(1, { op: 'consume', channel: 1, consumer: 1, queue: 'q' })
   call(1, { op: 'closeChannel', channel: 1 })
   group.toLeader.take()
-  group.attach((path) => path)
+  group.attach((path) => path, firstLeader)
   expect(itemsOf(group.toLeader)).toMatchObject([{ said: { exclusiveQueues: [] } }])
 })
 

@@ -1,8 +1,8 @@
 // Clients of the stream protocol on a node of a cluster: they read its own replica, and outlive leaders.
 
 import { expect, test } from 'vitest'
-import { recordOf } from '../../../core/failover/bridge-items.ts'
-import { EntryFlag, Record } from '../../../shared/bus/wire.ts'
+import { recordOf } from '../../../../core/cluster/failover/bridge-items.ts'
+import { EntryFlag, Record } from '../../../../shared/bus/wire.ts'
 import type { Item } from './journal-rig.ts'
 import { itemsOf, rig, withEntry } from './journal-rig.ts'
 

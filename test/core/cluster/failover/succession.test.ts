@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { areClientIdsInDoubt, LostLinks } from '../../../core/failover/succession.ts'
+import { areClientIdsInDoubt, LostLinks } from '../../../../core/cluster/failover/succession.ts'
 import type { Rig } from './journal-rig.ts'
-import { itemsOf, rig } from './journal-rig.ts'
+import { firstLeader, itemsOf, rig } from './journal-rig.ts'
 
 /** Each call of the result starts the next leader on the same file. */
 function leaders(stored = ''): () => LostLinks {
@@ -42,12 +42,11 @@ test('the counts of an earlier leader are ignored, also behind a shorter line', 
     third.successionFor('b'),
     fourth.successionFor('b'),
   ]
-  expect(counts.map(({ lostLinks }) => lostLinks?.previous)).toEqual([0, 1, 0])
+  expect(counts.map(({ lostLinks }) => lostLinks.previous)).toEqual([0, 1, 0])
 })
 
 test('a damaged file puts all client ids in doubt', () => {
-  const last = { epoch: 1, previous: 0, stoppedCleanly: false }
-  expect(areClientIdsInDoubt(last, leaders('{"ep\0\0')().successionFor('a'))).toBe(true)
+  expect(areClientIdsInDoubt(firstLeader, leaders('{"ep\0\0')().successionFor('a'))).toBe(true)
 })
 
 const absences: Record<string, (rig: Rig) => unknown> = {

@@ -1,8 +1,8 @@
 // Which deliveries the journal asks a new leader to leave with their consumers.
 
 import { expect, test } from 'vitest'
-import { recordOf, wordOf } from '../../../core/failover/bridge-items.ts'
-import { Record } from '../../../shared/bus/wire.ts'
+import { recordOf, wordOf } from '../../../../core/cluster/failover/bridge-items.ts'
+import { Record } from '../../../../shared/bus/wire.ts'
 import { itemsOf, rig } from './journal-rig.ts'
 
 const queueId = 7
@@ -64,12 +64,9 @@ test('a consumer does not inherit the deliveries of an earlier one with its numb
   expect(next()).toMatchObject({ lastId: 1, claims: [{ positions: [50] }] })
 })
 
-test('a user from a backend keeps deliveries, unless the leader is of an older version', () => {
-  const { succession, next } = consuming({ grant: { kind: 'backend' } })
-  succession.resumesAtOnce = true
+test('a user from a backend keeps deliveries', () => {
+  const { next } = consuming({ grant: { kind: 'backend' } })
   expect(next()).toMatchObject({ claims: [{ positions: [10, 20, 30, 40] }] })
-  delete succession.resumesAtOnce
-  expect(next()).toBeUndefined()
 })
 
 test.each([

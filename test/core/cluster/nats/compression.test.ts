@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest'
-import { makeBody } from '../../../bench/load/bodies.ts'
-import { CompressionConsent, Compressor, decompress } from '../../../core/feed/compression.ts'
-import { buildBlock, parseRecord } from '../../../core/store/format/feed-record.ts'
+import { makeBody } from '../../../../bench/load/bodies.ts'
+import {
+  CompressionConsent,
+  Compressor,
+  decompress,
+} from '../../../../core/cluster/nats/compression.ts'
+import { buildBlock, parseRecord } from '../../../../core/store/format/feed-record.ts'
 
 function blockOf(body: Buffer): Uint8Array {
   const place = { id: { epoch: 65, number: 2 }, seen: [1, 1], after: undefined }

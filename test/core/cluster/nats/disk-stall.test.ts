@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { expect, onTestFinished, test } from 'vitest'
-import { probeFileIn } from '../../../core/feed/disk-stall.ts'
-import { main } from '../../support/run-warren.ts'
-import { stallWrites } from '../../support/stalled-file.ts'
-import { eventually } from '../../support/wait.ts'
+import { probeFileIn } from '../../../../core/cluster/nats/disk-stall.ts'
+import { main } from '../../../support/run-warren.ts'
+import { stallWrites } from '../../../support/stalled-file.ts'
+import { eventually } from '../../../support/wait.ts'
 
 test.runIf(process.platform === 'linux')(
   'a nats-server is paused while its disk stalls, and goes on afterwards',
@@ -20,7 +20,7 @@ test.runIf(process.platform === 'linux')(
     const isPaused = (): boolean =>
       /State:\s+T/.test(readFileSync(`/proc/${server.pid}/status`, 'utf8'))
     const release = stallWrites(probeFileIn(folder))
-    const watch = new Worker(join(dirname(main), 'feed/disk-stall-worker.cjs'), {
+    const watch = new Worker(join(dirname(main), 'cluster/nats/disk-stall-worker.cjs'), {
       workerData: folder,
     })
     onTestFinished(async () => {

@@ -4,10 +4,11 @@ import { once } from 'node:events'
 import type { AddressInfo, Socket } from 'node:net'
 import { createServer } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { JetStreamFeed } from '../../../core/feed/jetstream.ts'
-import { NatsConnection } from '../../../core/feed/nats-connection.ts'
-import { NatsReader, payloadBytesMax } from '../../../core/feed/nats-reader.ts'
-import { NatsRequests } from '../../../core/feed/nats-requests.ts'
+import { JetStreamFeed } from '../../../../core/cluster/nats/jetstream.ts'
+import { NatsConnection } from '../../../../core/cluster/nats/nats-connection.ts'
+import { NatsReader, payloadBytesMax } from '../../../../core/cluster/nats/nats-reader.ts'
+import { NatsRequests } from '../../../../core/cluster/nats/nats-requests.ts'
+import { PATIENCE_MS } from '../../../support/wait.ts'
 
 /** Returns what a reader makes of `text` if it comes in pieces of at most `step` bytes. */
 function read(text: string, step: number): unknown[] {
@@ -71,7 +72,7 @@ async function scriptedServer(password: () => string | undefined = () => 'p') {
         text += chunk
       })
     const hears = (part: string): Promise<string> =>
-      vi.waitUntil(() => text.includes(part) && text, { timeout: 30_000, interval: 5 })
+      vi.waitUntil(() => text.includes(part) && text, { timeout: PATIENCE_MS, interval: 5 })
     await hears('PING\r\n')
     return { socket, hears }
   }

@@ -4,11 +4,11 @@ import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { signalNatsServer } from '../../../core/feed/nats-server.ts'
-import { checkNatsServer } from '../../../core/feed/nats-version.ts'
-import { serversStartedWith } from '../../../core/feed/orphaned-server.ts'
-import { eventually } from '../../support/wait.ts'
-import { newFolder, removeFolders } from '../store/store-bench.ts'
+import { signalNatsServer } from '../../../../core/cluster/nats/nats-server.ts'
+import { checkNatsServer } from '../../../../core/cluster/nats/nats-version.ts'
+import { serversStartedWith } from '../../../../core/cluster/nats/orphaned-server.ts'
+import { eventually } from '../../../support/wait.ts'
+import { newFolder, removeFolders } from '../../store/store-bench.ts'
 
 /** A program that tells this version, and otherwise notes that it was started and runs until it is ended. */
 function writeProgram(folder: string, version: string): string {
@@ -54,13 +54,13 @@ test('a running server is adopted only if it has the version of the program, and
   const runBroker = async (until: (output: string) => boolean, meanwhile = () => {}) => {
     const parts = { binary, folder, name: 'a', user: 'a', routePassword: 'a' }
     const script = `
-      import { NatsServer } from '${new URL('../../../core/feed/nats-server.ts', import.meta.url)}'
+      import { NatsServer } from '${new URL('../../../../core/cluster/nats/nats-server.ts', import.meta.url)}'
       const tls = { authority: '', certificate: '', key: '' }
       const server = new NatsServer({ ...${JSON.stringify(parts)}, tls, routes: () => [] }, console)
       await server.start()
       setImmediate(() => console.log('adopted:', String(server.isAdopted)))`
     writeFileSync(join(folder, 'broker.mjs'), script)
-    const loader = new URL('../../support/register-typescript.js', import.meta.url).href
+    const loader = new URL('../../../support/register-typescript.js', import.meta.url).href
     const broker = spawn(process.execPath, ['--import', loader, join(folder, 'broker.mjs')])
     onTestFinished(() => void broker.kill('SIGKILL'))
     let output = ''

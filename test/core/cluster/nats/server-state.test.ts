@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { canTakeLead, stateIn } from '../../../core/feed/server-state.ts'
+import { canTakeLead, stateIn } from '../../../../core/cluster/nats/server-state.ts'
 
 function heard(agoMs: number, lag = 0) {
   const replica = { name: 'b', active: agoMs * 1e6, lag, current: lag === 0 }

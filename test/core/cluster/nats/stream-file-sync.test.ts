@@ -3,8 +3,8 @@ import { readdir } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { StreamFileSync } from '../../../core/feed/stream-file-sync.ts'
-import { eventually } from '../../support/wait.ts'
+import { StreamFileSync } from '../../../../core/cluster/nats/stream-file-sync.ts'
+import { eventually } from '../../../support/wait.ts'
 
 test('a place in the streams counts only after the files that may have grown were synced', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'warren-streams-'))

@@ -2,10 +2,10 @@ import dns from 'node:dns/promises'
 import { once } from 'node:events'
 import { syncBuiltinESMExports } from 'node:module'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import type { MemberList } from '../../../core/cluster/member-list.ts'
-import { AddressFinder } from '../../../core/cluster-node/address-finder.ts'
-import { NodeLinks } from '../../../core/cluster-node/node-links.ts'
-import { freePort } from '../../support/free-port.ts'
+import { AddressFinder } from '../../../../core/cluster/node/address-finder.ts'
+import { NodeLinks } from '../../../../core/cluster/node/node-links.ts'
+import type { MemberList } from '../../../../core/cluster/rules/member-list.ts'
+import { freePort } from '../../../support/free-port.ts'
 
 const key = Buffer.alloc(32, 'key')
 
@@ -36,11 +36,13 @@ test('a node is reached where it was heard, for all purposes, until it fails to 
   const pings = finder.openPings(b)
   void finder.tryAddress(b.name, '127.0.0.1')
   expect((await pings).remoteAddress).toBe('127.0.0.1')
-  await links.open(b, { purpose: 'bridge', node: 'a' })
+  await links.open(b, { purpose: 'bridge', group: 0, node: 'a' })
   expect(lookup).toHaveBeenCalledOnce()
 
   await stop()
-  await expect(links.open(b, { purpose: 'bridge', node: 'a' })).rejects.toThrow('ECONNREFUSED')
+  await expect(links.open(b, { purpose: 'bridge', group: 0, node: 'a' })).rejects.toThrow(
+    'ECONNREFUSED',
+  )
   expect(links.addresses.has(b.name)).toBe(true)
   await expect(finder.openPings(b)).rejects.toThrow('ECONNREFUSED')
   expect(links.addresses.has(b.name)).toBe(false)

@@ -3,8 +3,8 @@
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 
-const module = new URL('../../../core/cluster-node/buffer-garbage.ts', import.meta.url).href
-const register = new URL('../../support/register-typescript.js', import.meta.url).href
+const module = new URL('../../../../core/cluster/node/buffer-garbage.ts', import.meta.url).href
+const register = new URL('../../../support/register-typescript.js', import.meta.url).href
 
 /** The most megabytes of buffers that a new process has at one time while 100 MB pass through it. */
 function peakMegabytes(isCounted: boolean): number {

@@ -1,10 +1,10 @@
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { CertificateWatch } from '../../../core/cluster-node/certificate-watch.ts'
-import { loadConfig } from '../../../core/config/load.ts'
-import { Authority } from '../../../core/config/x509.ts'
-import { checkTlsFiles } from '../../../gateways/host/tls-files.ts'
-import { makeCertificates } from '../../support/certificates.ts'
+import { CertificateWatch } from '../../../../core/cluster/node/certificate-watch.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import { Authority } from '../../../../core/node/config/x509.ts'
+import { checkTlsFiles } from '../../../../gateways/host/tls/tls-files.ts'
+import { makeCertificates } from '../../../support/certificates.ts'
 
 /** AMQP checks revocation lists, and HTTPS has a certificate of its own. */
 async function startWatch() {

@@ -2,11 +2,11 @@ import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { connect } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { ClientListeners } from '../../../core/cluster-node/client-listeners.ts'
-import { forwardsAtOnce, turnMsMax } from '../../../core/cluster-node/forward-queue.ts'
-import { loadConfig } from '../../../core/config/load.ts'
-import { serviceListeners } from '../../../shared/config/services.ts'
-import { createLog } from '../../../shared/log.ts'
+import { ClientListeners } from '../../../../core/cluster/node/client-listeners.ts'
+import { forwardsAtOnce, turnMsMax } from '../../../../core/cluster/node/forward-queue.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import { serviceListeners } from '../../../../shared/config/services.ts'
+import { createLog } from '../../../../shared/log.ts'
 
 test('clients that have given up in the queue are skipped, and the others lose no byte', async () => {
   const { config } = loadConfig({ env: {}, set: ['management.tcp.local=127.0.0.1:0'] })

@@ -2,12 +2,12 @@ import processes, { ChildProcess } from 'node:child_process'
 import { syncBuiltinESMExports } from 'node:module'
 import { Socket } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { CertificateWatch } from '../../../core/cluster-node/certificate-watch.ts'
-import { ClientService } from '../../../core/cluster-node/client-service.ts'
-import { feedStart } from '../../../core/store/format/feed-record.ts'
-import { silentNodeExitCode } from '../../../shared/bus/bridge-wire.ts'
-import type { Config } from '../../../shared/config/schema.ts'
-import { createLog } from '../../../shared/log.ts'
+import { CertificateWatch } from '../../../../core/cluster/node/certificate-watch.ts'
+import { ClientService } from '../../../../core/cluster/node/client-service.ts'
+import { feedStart } from '../../../../core/store/format/feed-record.ts'
+import { silentNodeExitCode } from '../../../../shared/bus/bridge-wire.ts'
+import type { Config } from '../../../../shared/config/schema.ts'
+import { createLog } from '../../../../shared/log.ts'
 
 /** Fails as Node.js does, which has another way for each of these codes. */
 function failToSpawn(code: string): ChildProcess {

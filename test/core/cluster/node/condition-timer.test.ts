@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ConditionTimer } from '../../../core/cluster-node/condition-timer.ts'
+import { ConditionTimer } from '../../../../core/cluster/node/condition-timer.ts'
 
 test('the time in which a process was frozen hardly counts', () => {
   const timer = new ConditionTimer(250)

@@ -4,8 +4,8 @@ import {
   ForwardQueue,
   forwardsAtOnce,
   turnMsMax,
-} from '../../../core/cluster-node/forward-queue.ts'
-import { descriptorBudget } from '../../../shared/descriptor-budget.ts'
+} from '../../../../core/cluster/node/forward-queue.ts'
+import { descriptorBudget } from '../../../../shared/system/descriptor-budget.ts'
 
 const { waitingForwardsMax } = descriptorBudget(readFileSync)
 

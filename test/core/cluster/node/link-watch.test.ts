@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { expect, test } from 'vitest'
-import type { SentBytes } from '../../../core/cluster-node/link-watch.ts'
-import { LinkWatch } from '../../../core/cluster-node/link-watch.ts'
+import type { SentBytes } from '../../../../core/cluster/node/link-watch.ts'
+import { LinkWatch } from '../../../../core/cluster/node/link-watch.ts'
 
 interface Scene {
   readonly sent: SentBytes

@@ -3,10 +3,10 @@ import type { Server, Socket } from 'node:net'
 import { connect } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { readFrame, writeFrame } from '../../../core/cluster-node/frames.ts'
-import { unfinishedMax } from '../../../core/cluster-node/handshake-limit.ts'
-import { NodeLinks } from '../../../core/cluster-node/node-links.ts'
-import { freePort } from '../../support/free-port.ts'
+import { readFrame, writeFrame } from '../../../../core/cluster/node/frames.ts'
+import { unfinishedMax } from '../../../../core/cluster/node/handshake-limit.ts'
+import { NodeLinks } from '../../../../core/cluster/node/node-links.ts'
+import { freePort } from '../../../support/free-port.ts'
 
 /** A node that answers each link with the port that it comes from. */
 async function listening(): Promise<{ links: NodeLinks; server: Server }> {
@@ -29,7 +29,7 @@ async function prepared(): Promise<{ spare: Socket; open: () => Promise<number> 
   // After a further handshake, the client's side of the first one is complete too.
   await links.open(own, { purpose: 'pings' })
   const open = async (): Promise<number> =>
-    readFrame(await links.open(own, { purpose: 'bridge', node: own.name }))
+    readFrame(await links.open(own, { purpose: 'bridge', group: 0, node: own.name }))
   return { spare, open }
 }
 
@@ -88,7 +88,7 @@ test('keys are exchanged by the cheapest curve, whichever the system prefers', a
 
 test('both ends of a bridge count its bytes alike, under the same id', async () => {
   const [{ links: near }, { links: far }] = [await listening(), await listening()]
-  const socket = await near.open(far.own, { purpose: 'bridge', node: near.own.name })
+  const socket = await near.open(far.own, { purpose: 'bridge', group: 0, node: near.own.name })
   await readFrame(socket)
   const [id = ''] = Object.keys(near.watch.sentBytes())
   expect(far.watch.sentBytes()).toEqual({ [id]: socket.bytesRead })
@@ -99,7 +99,7 @@ test('both ends of a bridge count its bytes alike, under the same id', async () 
 test('a bridge that its reader holds back does not count as dead, however much waits', async () => {
   const [{ links: near }, { links: far, server }] = [await listening(), await listening()]
   const accepted = once(server, 'secureConnection')
-  const socket = await near.open(far.own, { purpose: 'bridge', node: near.own.name })
+  const socket = await near.open(far.own, { purpose: 'bridge', group: 0, node: near.own.name })
   await readFrame(socket)
   const [farSocket] = (await accepted) as [Socket]
   farSocket.write(Buffer.alloc(30e6))
@@ -128,4 +128,25 @@ test.each([
   else judge.holders.onPingsEnded(name)
   expect(await outcome).toMatch(goesOn ? 'another process already runs as this node' : 'let in')
   expect(second.onNameTaken).toHaveBeenCalledTimes(goesOn ? 1 : 0)
+})
+
+test('a node of another protocol is refused, and both nodes are told what to do', async () => {
+  const [{ links }, { links: other }] = [await listening(), await listening()]
+  Object.assign(other, { terms: 'protocol 8' })
+  const advice = ': these versions of Warren cannot work together, so upgrade the remaining nodes'
+  const refusalBy = (refuser: NodeLinks, asker: NodeLinks) =>
+    asker.open(refuser.own, { purpose: 'pings' }).catch(({ message }) => message.split(advice))
+  expect(await refusalBy(links, other)).toEqual([
+    expect.stringMatching(/with protocol \d+, but this node has protocol 8$/),
+    ', one at a time',
+  ])
+  // Release 7c31f837 gives no advice in its own refusal.
+  Object.assign(other, { refusalOf: () => 'it is a with protocol 8, but this node has protocol 9' })
+  expect(await refusalBy(other, links)).toHaveLength(2)
+})
+
+test('a node that differs only in cluster.leaders is not told to upgrade', async () => {
+  const { own } = (await listening()).links
+  const opened = new NodeLinks(own, Buffer.alloc(32, 'key'), 3).open(own, { purpose: 'pings' })
+  await expect(opened).rejects.toThrow(/but this node has protocol \d+ and cluster.leaders = 3$/)
 })

@@ -2,14 +2,14 @@ import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { connect, createServer } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { Membership } from '../../../core/cluster/membership.ts'
-import { readFrame, writeFrame } from '../../../core/cluster-node/frames.ts'
-import { LinkWatch } from '../../../core/cluster-node/link-watch.ts'
-import { NameHolders } from '../../../core/cluster-node/name-holders.ts'
-import type { PingParts } from '../../../core/cluster-node/pings.ts'
-import { Pings } from '../../../core/cluster-node/pings.ts'
+import { readFrame, writeFrame } from '../../../../core/cluster/node/frames.ts'
+import { LinkWatch } from '../../../../core/cluster/node/link-watch.ts'
+import { NameHolders } from '../../../../core/cluster/node/name-holders.ts'
+import type { PingParts } from '../../../../core/cluster/node/pings.ts'
+import { Pings } from '../../../../core/cluster/node/pings.ts'
+import { Membership } from '../../../../core/cluster/rules/membership.ts'
 
-test('a status that was overtaken does not count, but that of a new process or an older version does', async () => {
+test('a status that was overtaken does not count, but that of a new process does', async () => {
   const membership = new Membership('a', ['a', 'b'], 1500)
   const parts = {
     memberships: [membership],
@@ -25,15 +25,20 @@ test('a status that was overtaken does not count, but that of a new process or a
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1')
   onTestFinished(() => void socket.end(() => server.close()))
-  const epochAfter = async (epoch: number, order?: object) => {
-    await writeFrame(socket, { status: { name: 'b', epoch }, order })
+  const epochAfter = async (epoch: number, order: object) => {
+    await writeFrame(socket, {
+      status: { name: 'b', epoch },
+      order,
+      otherGroups: [],
+      addresses: {},
+      sentBytes: {},
+    })
     await readFrame(socket)
     return membership.alive(0)[0]?.epoch
   }
   expect(await epochAfter(65, { process: 'first', number: 8 })).toBe(65)
   expect(await epochAfter(0, { process: 'first', number: 7 })).toBe(65)
   expect(await epochAfter(0, { process: 'second', number: 0 })).toBe(0)
-  expect(await epochAfter(129)).toBe(129)
 })
 
 test('each reason why a node is down is logged once, also if they take turns', async () => {

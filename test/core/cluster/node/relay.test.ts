@@ -7,8 +7,7 @@ import { connect, createServer } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import { relayHttp } from '../../../core/cluster-node/relay.ts'
-import { RoundBudget, stepsPerRound } from '../../../core/cluster-node/round-budget.ts'
+import { relayHttp, stepsPerRound } from '../../../../core/cluster/node/relay.ts'
 
 const crowd = 5 * stepsPerRound
 
@@ -60,11 +59,4 @@ test('each client of a crowd gets all its bytes in order, and then the end', asy
   )
   expect(received.every((bytes, index) => bytes.equals(sent[index] as Buffer))).toBe(true)
   await expect.poll(() => toBroker.every(({ destroyed }) => destroyed)).toBe(true)
-})
-
-test('steps go on although those before them were for sockets that have closed', async () => {
-  const budget = new RoundBudget()
-  while (budget.take());
-  for (let i = 0; i < crowd; i++) budget.wait(() => {})
-  await new Promise<void>((resolve) => budget.run(resolve))
 })

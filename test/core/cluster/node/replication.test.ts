@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import timers from 'node:timers/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import type { ReplicationParts } from '../../../core/cluster-node/replication.ts'
-import { Replication } from '../../../core/cluster-node/replication.ts'
-import type { JetStreamFeed } from '../../../core/feed/jetstream.ts'
+import type { JetStreamFeed } from '../../../../core/cluster/nats/jetstream.ts'
+import type { ReplicationParts } from '../../../../core/cluster/node/replication.ts'
+import { Replication } from '../../../../core/cluster/node/replication.ts'
 
 test('a copy that finds no room is tried less and less often, and the log says what helps', async () => {
   const scratch = mkdtempSync(join(tmpdir(), 'warren-replication-'))

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import type { NodeStatus } from '../../../core/cluster/membership.ts'
-import { describeMember } from '../../../core/cluster-node/member-views.ts'
-import { RouteWatch } from '../../../core/cluster-node/route-watch.ts'
+import { describeMember } from '../../../../core/cluster/node/member-views.ts'
+import { RouteWatch } from '../../../../core/cluster/node/route-watch.ts'
+import type { NodeStatus } from '../../../../core/cluster/rules/membership.ts'
 
 /** The seconds of a minute in which node b is reported. */
 function reports(at: (second: number) => { isHeard?: boolean; problem?: string }): number[] {
@@ -29,7 +29,8 @@ test.each<[string, Record<string, string[]>, string[]]>([
 ])('if %s, the nodes that count for the majority all have routes', (_, unrouted, notCounted) => {
   const common = { position: { epoch: 66, number: 1 }, members: {}, isServerCurrent: true }
   const statuses = [...'abc'].map(
-    (name) => ({ ...common, name, epoch: 66, unrouted: unrouted[name] }) as unknown as NodeStatus,
+    (name) =>
+      ({ ...common, name, epoch: 66, unrouted: unrouted[name] ?? [] }) as unknown as NodeStatus,
   )
   const members = [...'abc'].map((name) => describeMember(name, statuses[1], statuses))
   expect(members.filter(({ problem }) => problem).map(({ name }) => name)).toEqual(notCounted)

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { ServerSample } from '../../../core/cluster-node/server-watch.ts'
-import { ServerWatch } from '../../../core/cluster-node/server-watch.ts'
+import type { ServerSample } from '../../../../core/cluster/node/server-watch.ts'
+import { ServerWatch } from '../../../../core/cluster/node/server-watch.ts'
 
 const silent: ServerSample = {
   state: 'silent',

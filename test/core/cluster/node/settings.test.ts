@@ -5,22 +5,22 @@ import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
-import { firstList, withNode, withoutNode } from '../../../core/cluster/member-list.ts'
 import {
   openClusterDirectory,
   readIdentity,
   writeIdentity,
-} from '../../../core/cluster-node/cluster-directory.ts'
-import type { Seeds } from '../../../core/cluster-node/cluster-plan.ts'
-import { readSeeds } from '../../../core/cluster-node/cluster-plan.ts'
-import { Formation } from '../../../core/cluster-node/formation.ts'
-import { writeFrame } from '../../../core/cluster-node/frames.ts'
-import { NodeLinks } from '../../../core/cluster-node/node-links.ts'
-import { loadConfig } from '../../../core/config/load.ts'
-import { openDataDirectory } from '../../../core/store/files/node-directory.ts'
-import { isClustered } from '../../../shared/config/cluster-settings.ts'
-import { createLog } from '../../../shared/log.ts'
-import { freePort } from '../../support/free-port.ts'
+} from '../../../../core/cluster/node/cluster-directory.ts'
+import type { Seeds } from '../../../../core/cluster/node/cluster-plan.ts'
+import { readSeeds } from '../../../../core/cluster/node/cluster-plan.ts'
+import { Formation } from '../../../../core/cluster/node/formation.ts'
+import { writeFrame } from '../../../../core/cluster/node/frames.ts'
+import { NodeLinks } from '../../../../core/cluster/node/node-links.ts'
+import { firstList, withNode, withoutNode } from '../../../../core/cluster/rules/member-list.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import { openDataDirectory } from '../../../../core/store/files/node-directory.ts'
+import { isClustered } from '../../../../shared/config/cluster-settings.ts'
+import { createLog } from '../../../../shared/log.ts'
+import { freePort } from '../../../support/free-port.ts'
 
 function configOf(...set: string[]) {
   return loadConfig({ set, env: { RABBITMQ_ERLANG_COOKIE: 'sixteen or more letters' } }).config
@@ -46,7 +46,7 @@ test.each([
     'cluster_formation.k8s.host=kubernetes.default',
     'cluster_formation.node_cleanup.interval=10',
   ]
-  const { config, warnings } = loadConfig({
+  const { config, passedOver } = loadConfig({
     set: [
       ...ignored,
       'cluster_formation.peer_discovery_backend=rabbit_peer_discovery_k8s',
@@ -55,11 +55,22 @@ test.each([
     ],
     env: { RABBITMQ_NODENAME: nameOf(own), RABBITMQ_ERLANG_COOKIE: 's'.repeat(16) },
   })
-  expect(warnings).toEqual(
-    ignored.map((line) => expect.stringContaining(`${line.split('=')[0]} is ignored`)),
-  )
+  expect(passedOver.map(({ key }) => key)).toEqual(ignored.map((line) => line.split('=')[0]))
   expect(isClustered(config)).toBe(true)
   expect(readSeeds(config)?.nodes.map(({ name }) => name)).toEqual(all.map(nameOf))
+})
+
+test.each([
+  ['ordinal_start=10', 'r@a-11.s', ['r@a-10.s', 'r@a-11.s', 'r@a-12.s']],
+  ['seed_node=r@a-1.s', 'r@a-2.s', ['r@a-0.s', 'r@a-1.s', 'r@a-2.s']],
+  ['seed_node=r@a-0.s', 'r@b-0.t', ['r@a-0.s', 'r@a-1.s', 'r@a-2.s', 'r@b-0.t']],
+])('in Kubernetes with %s, %s asks %j', (line, own, names) => {
+  const { nodes } = planOf(
+    'cluster_formation.peer_discovery_backend=k8s',
+    `cluster_formation.k8s.${line}`,
+    `cluster.node=${own}`,
+  )
+  expect(nodes.map(({ name }) => name)).toEqual(names)
 })
 
 test.each([
@@ -82,13 +93,11 @@ test('a data directory serves only the node that has made it', async () => {
     return folder
   }
   const plan = planOf('cluster.nodes=a@x,b@y,c@z', 'cluster.node=a@x')
-  const other = JSON.stringify({ node: 'a@x', nodes: 'a@x, b@y, d@w' })
   await expect(openClusterDirectory(folderWith('node.json', '{}'))).rejects.toThrow(/single node/)
   await expect(openClusterDirectory(`${folderWith('file', '')}/file/data`)).rejects.toThrow(
     /^data directory \S+ cannot be used: /,
   )
-  const folder = folderWith('cluster.json', other)
-  expect(() => readIdentity(folder, plan)).toThrow(/has to name a@x, b@y, d@w/)
+  const folder = folderWith('cluster.json', '')
   const members = withoutNode(firstList(plan.nodes), 'c@z')
   writeIdentity(folder, { own: plan.own, members })
   expect(readIdentity(folder, plan)?.members).toEqual(members)
@@ -97,9 +106,7 @@ test('a data directory serves only the node that has made it', async () => {
   )
   writeIdentity(folder, { own: plan.own, members: withoutNode(members, 'a@x') })
   expect(() => readIdentity(folder, plan)).toThrow(/was removed/)
-  await expect(openDataDirectory(folderWith('cluster.json', other), 1, false)).rejects.toThrow(
-    /cluster node/,
-  )
+  await expect(openDataDirectory(folder, 1, false)).rejects.toThrow(/cluster node/)
 })
 
 test('a cluster is formed by all of its nodes, and another node has to be let in', async () => {
@@ -138,7 +145,10 @@ test('a cluster is formed by all of its nodes, and another node has to be let in
 })
 
 test('the files for Docker and Kubernetes have settings that make a cluster', () => {
-  const page = readFileSync(new URL('../../../core/cluster/DEPLOYMENT.md', import.meta.url), 'utf8')
+  const page = readFileSync(
+    new URL('../../../../docs/operate/cluster-deployment.md', import.meta.url),
+    'utf8',
+  )
   const documents = [...page.matchAll(/```yaml\n(.*?)```/gs)].flatMap(([, text = '']) =>
     parseAllDocuments(text, { merge: true }),
   )

@@ -2,18 +2,18 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { BrokerMemory } from '../../../core/cluster-node/broker-memory.ts'
-import type { ClusterDirectory } from '../../../core/cluster-node/cluster-directory.ts'
+import { BrokerMemory } from '../../../../core/cluster/node/broker-memory.ts'
+import type { ClusterDirectory } from '../../../../core/cluster/node/cluster-directory.ts'
 import {
   admitRegistry,
   checkGroups,
   factsFile,
-} from '../../../core/cluster-node/cluster-directory.ts'
-import { nodeDisk } from '../../../core/store/files/disk.ts'
-import { MemoryWatch } from '../../../core/supervisor/memory-watch.ts'
-import { slabBytes } from '../../../shared/bus/arena.ts'
-import type { ClusterMember } from '../../../shared/cluster.ts'
-import { actionRefusal, leaderMoves } from '../../../shared/cluster.ts'
+} from '../../../../core/cluster/node/cluster-directory.ts'
+import { MemoryWatch } from '../../../../core/node/supervisor/memory-watch.ts'
+import { nodeDisk } from '../../../../core/store/files/disk.ts'
+import { slabBytes } from '../../../../shared/bus/arena.ts'
+import type { ClusterMember } from '../../../../shared/cluster.ts'
+import { actionRefusal, leaderMoves } from '../../../../shared/cluster.ts'
 
 function replica(): string {
   const folder = mkdtempSync(join(tmpdir(), 'warren-test-'))
@@ -38,7 +38,7 @@ test('shards take no declarations from a registry that is older than one they ha
 test('a node does not start with another number of leaders than its data has', () => {
   const directory = { path: '/data', replica: replica() } as ClusterDirectory
   checkGroups(directory, 3)
-  writeFileSync(factsFile(directory.replica), '{}')
+  writeFileSync(factsFile(directory.replica), '{"groups":1}')
   checkGroups(directory, 1)
   expect(() => checkGroups(directory, 3)).toThrow(/cluster.leaders = 1: for 3, restore a backup/)
 })

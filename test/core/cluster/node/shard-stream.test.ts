@@ -3,13 +3,18 @@
 import { once } from 'node:events'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { ShardStream } from '../../../core/cluster-node/shard-stream.ts'
-import { ItemReader, ItemWriter, recordOf, wordOf } from '../../../core/failover/bridge-items.ts'
-import { createArena } from '../../../shared/bus/arena.ts'
-import { createDoorbell, Doorbell } from '../../../shared/bus/doorbell.ts'
-import { createLink, createNodeWords } from '../../../shared/bus/link.ts'
-import { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
-import { Record } from '../../../shared/bus/wire.ts'
+import {
+  ItemReader,
+  ItemWriter,
+  recordOf,
+  wordOf,
+} from '../../../../core/cluster/failover/bridge-items.ts'
+import { ShardStream } from '../../../../core/cluster/node/shard-stream.ts'
+import { createArena } from '../../../../shared/bus/arena.ts'
+import { createDoorbell, Doorbell } from '../../../../shared/bus/doorbell.ts'
+import { createLink, createNodeWords } from '../../../../shared/bus/link.ts'
+import { RingReader, RingWriter } from '../../../../shared/bus/ring.ts'
+import { Record } from '../../../../shared/bus/wire.ts'
 
 /** Far more records than a ring or the queue of the bridge holds. */
 const count = 200_000

@@ -1,11 +1,11 @@
 // When a node starts and stops its broker. The broker is a stand-in, and the tests set the time.
 
 import { expect, test, vi } from 'vitest'
-import type { NodeStatus } from '../../../core/cluster/membership.ts'
-import { Membership } from '../../../core/cluster/membership.ts'
-import type { LeadershipParts } from '../../../core/cluster-node/leadership.ts'
-import { Leadership } from '../../../core/cluster-node/leadership.ts'
-import { createLog } from '../../../shared/log.ts'
+import type { LeadershipParts } from '../../../../core/cluster/node/leadership.ts'
+import { Leadership } from '../../../../core/cluster/node/leadership.ts'
+import type { NodeStatus } from '../../../../core/cluster/rules/membership.ts'
+import { Membership } from '../../../../core/cluster/rules/membership.ts'
+import { createLog } from '../../../../shared/log.ts'
 
 /** The node `own` of a, b and c. All name a as the leader. */
 function nodeOf(own: string, config: object = {}, changes: Partial<NodeStatus> = {}, group = 0) {

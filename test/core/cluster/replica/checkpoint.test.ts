@@ -11,17 +11,18 @@ import {
 } from 'node:fs'
 import { join, relative } from 'node:path'
 import { afterAll, expect, test, vi } from 'vitest'
-import { readCheckpoint } from '../../../core/replica/checkpoint.ts'
-import type { FileOp } from '../../../core/replica/file-op.ts'
-import { FileOpKind } from '../../../core/replica/file-op.ts'
-import { FileTree } from '../../../core/replica/file-tree.ts'
-import { Replica } from '../../../core/replica/replica.ts'
-import type { Disk } from '../../../core/store/files/disk.ts'
-import { nodeDisk } from '../../../core/store/files/disk.ts'
-import { replicaFiles } from '../../../core/store/files/layout.ts'
-import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
-import { Random } from '../../sim/random.ts'
-import { newFolder, removeFolders } from '../store/store-bench.ts'
+import { readCheckpoint } from '../../../../core/cluster/replica/checkpoint.ts'
+import type { FileOp } from '../../../../core/cluster/replica/file-op.ts'
+import { FileOpKind } from '../../../../core/cluster/replica/file-op.ts'
+import { FileTree } from '../../../../core/cluster/replica/file-tree.ts'
+import { Replica } from '../../../../core/cluster/replica/replica.ts'
+import type { Disk } from '../../../../core/store/files/disk.ts'
+import { nodeDisk } from '../../../../core/store/files/disk.ts'
+import { replicaFiles } from '../../../../core/store/files/layout.ts'
+import type { FeedBlock } from '../../../../core/store/format/feed-record.ts'
+import { Random } from '../../../sim/random.ts'
+import { firstSeed, isNightly } from '../../../support/nightly.ts'
+import { newFolder, removeFolders } from '../../store/store-bench.ts'
 import { blockOf, blocksOfThree, contentOf, events, fastDisk } from './support.ts'
 
 afterAll(removeFolders)
@@ -220,10 +221,10 @@ function crashingDisk(folder: string, random: Random): Disk & { crash(): void } 
   }
 }
 
-const seeds = Number(process.env['REPLICA_SEEDS'] ?? 60)
+const seeds = isNightly ? 1000 : 60
 
 test('a replica is exact after power losses', { timeout: seeds * 2000 }, async () => {
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
     const [random, folder] = [new Random(seed), newFolder()]
     const { blocks, expected } = history(random)
     const disk = crashingDisk(folder, random)

@@ -4,30 +4,41 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test, vi } from 'vitest'
-import { backUp } from '../../../core/backup/backup.ts'
-import { backupSource } from '../../../core/cluster-node/commands.ts'
-import type { FileOp } from '../../../core/replica/file-op.ts'
-import { dataBytesMax, FileOpKind, writeOps } from '../../../core/replica/file-op.ts'
-import { Replica } from '../../../core/replica/replica.ts'
-import { replaceFile, replicatedDisk } from '../../../core/replica/replicated-disk.ts'
-import { RowFile, recordsOf } from '../../../core/replica/row-file.ts'
-import type { SnapshotPart } from '../../../core/replica/snapshot.ts'
-import { receiveSnapshot, sendSnapshot } from '../../../core/replica/snapshot.ts'
-import type { Disk } from '../../../core/store/files/disk.ts'
-import { nodeDisk } from '../../../core/store/files/disk.ts'
-import { replicaFiles } from '../../../core/store/files/layout.ts'
-import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
-import { KeyValueStore } from '../../../core/store/metadata/key-value-store.ts'
-import { applyBatches, RowBatch } from '../../../core/store/metadata/row-batch.ts'
-import { Random } from '../../sim/random.ts'
-import { commit } from '../store/metadata/commit.ts'
-import { newFolder, removeFolders } from '../store/store-bench.ts'
+import { backupSource } from '../../../../core/cluster/node/commands.ts'
+import type { FileOp } from '../../../../core/cluster/replica/file-op.ts'
+import { dataBytesMax, FileOpKind, writeOps } from '../../../../core/cluster/replica/file-op.ts'
+import { Replica } from '../../../../core/cluster/replica/replica.ts'
+import { replaceFile, replicatedDisk } from '../../../../core/cluster/replica/replicated-disk.ts'
+import { RowFile, recordsOf } from '../../../../core/cluster/replica/row-file.ts'
+import type { SnapshotPart } from '../../../../core/cluster/replica/snapshot.ts'
+import { receiveSnapshot, sendSnapshot } from '../../../../core/cluster/replica/snapshot.ts'
+import { backUp } from '../../../../core/node/backup/backup.ts'
+import type { Disk } from '../../../../core/store/files/disk.ts'
+import { nodeDisk } from '../../../../core/store/files/disk.ts'
+import { replicaFiles } from '../../../../core/store/files/layout.ts'
+import type { FeedBlock } from '../../../../core/store/format/feed-record.ts'
+import { KeyValueStore } from '../../../../core/store/metadata/key-value-store.ts'
+import { applyBatches, RowBatch } from '../../../../core/store/metadata/row-batch.ts'
+import { Random } from '../../../sim/random.ts'
+import { PATIENCE_MS } from '../../../support/wait.ts'
+import { commit } from '../../store/metadata/commit.ts'
+import { newFolder, removeFolders } from '../../store/store-bench.ts'
 import { blockOf, blocksOfThree, contentOf, events, fastDisk } from './support.ts'
 
 afterAll(removeFolders)
 const root = newFolder()
 
 const seeds = [1, 2, 3, 4, 5, 6]
+
+/** Sends a snapshot to a node that has no files to keep. */
+function sendWhole(
+  from: string,
+  source: Replica,
+  scratch: string,
+  send: (part: SnapshotPart) => Promise<void>,
+): Promise<void> {
+  return sendSnapshot(from, source, scratch, send, async () => [])
+}
 
 function receive(
   parts: SnapshotPart[],
@@ -116,7 +127,7 @@ test.each(seeds)(
     }
     goOn(blocks.length - 6)
     const parts: SnapshotPart[] = []
-    await sendSnapshot(from, source, root, async (part) => {
+    await sendWhole(from, source, root, async (part) => {
       parts.push(part)
       goOn(1)
     })
@@ -136,7 +147,7 @@ test('a snapshot leaves to the feed what is appended to a file while it is sent'
   source.write(blockOf(1, write(size - 1)))
   const appended = blockOf(2, write(size))
   const parts: SnapshotPart[] = []
-  await sendSnapshot(from, source, root, async (part) => {
+  await sendWhole(from, source, root, async (part) => {
     if (parts.push(part) === 2) source.write(appended)
   })
   await receive(parts, to)
@@ -156,7 +167,7 @@ test('a snapshot sends small files side by side, but not all at once', async () 
     source.write(blockOf(i, writeOps(`${i % 7}/${i}`, 0, Buffer.from(`${i}`))))
   const parts: SnapshotPart[] = []
   let [waiting, most] = [0, 0]
-  await sendSnapshot(from, source, root, async (part) => {
+  await sendWhole(from, source, root, async (part) => {
     parts.push(part)
     most = Math.max(most, ++waiting)
     await new Promise(setImmediate)
@@ -176,7 +187,7 @@ test('while many files are linked for a snapshot, writes go on and renames wait'
   const write = blockOf(2, writeOps('99', 0, Buffer.from('x')))
   const rename = blockOf(3, [{ kind: FileOpKind.rename, path: '99', data: Buffer.from('0') }])
   const parts: SnapshotPart[] = []
-  const sent = sendSnapshot(from, source, root, async (part) => void parts.push(part))
+  const sent = sendWhole(from, source, root, async (part) => void parts.push(part))
   source.write(write)
   expect(() => source.write(rename)).toThrow('being linked')
   await sent
@@ -192,7 +203,7 @@ test('a snapshot whose connection breaks fails, and leaves no links', async () =
   const source = new Replica(fastDisk, from, events)
   for (let i = 1; i <= 20; i++) source.write(blockOf(i, writeOps(`${i}`, 0, Buffer.from('x'))))
   let parts = 0
-  const sent = sendSnapshot(from, source, scratch, async () => {
+  const sent = sendWhole(from, source, scratch, async () => {
     if (++parts > 25) throw new Error('closed')
   })
   await expect(sent).rejects.toThrow('closed')
@@ -230,7 +241,7 @@ test('a snapshot is not backed up before the feed has made it exact', async () =
   const source = new Replica(fastDisk, from, events)
   write(source, 1)
   const parts: SnapshotPart[] = []
-  await sendSnapshot(from, source, root, async (part) => {
+  await sendWhole(from, source, root, async (part) => {
     if (parts.push(part) === 1) for (const number of [2, 3]) write(source, number)
   })
   await receive(parts, to)
@@ -275,7 +286,7 @@ test.each(['EMFILE', 'ENFILE', 'EIO'])(
     })
     await vi.waitUntil(() => onBroken.mock.lastCall || replica.sync()[0] === 1, {
       interval: 5,
-      timeout: 30_000,
+      timeout: PATIENCE_MS,
     })
     expect(onBroken).toHaveBeenCalledTimes(code === 'EIO' ? 1 : 0)
   },

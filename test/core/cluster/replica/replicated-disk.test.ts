@@ -3,17 +3,21 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
-import type { StreamLog } from '../../../core/log/stream-log.ts'
-import type { FileOp } from '../../../core/replica/file-op.ts'
-import { FileOpKind } from '../../../core/replica/file-op.ts'
-import { FileTree } from '../../../core/replica/file-tree.ts'
-import { replicatedDisk } from '../../../core/replica/replicated-disk.ts'
-import { batchRemovals } from '../../../core/store/files/disk.ts'
-import { shardFolder, streamFolder, streamMarksFolder } from '../../../core/store/files/layout.ts'
-import { scanStream } from '../../../core/store/streams/stream-scan.ts'
-import { StreamWriter } from '../../../core/store/streams/stream-writer.ts'
-import { chunkHeaderBytes } from '../../../shared/stream/chunk.ts'
-import { newFolder, removeFolders, StoreBench } from '../store/store-bench.ts'
+import type { FileOp } from '../../../../core/cluster/replica/file-op.ts'
+import { FileOpKind } from '../../../../core/cluster/replica/file-op.ts'
+import { FileTree } from '../../../../core/cluster/replica/file-tree.ts'
+import { replicatedDisk } from '../../../../core/cluster/replica/replicated-disk.ts'
+import type { StreamLog } from '../../../../core/model/log/stream-log.ts'
+import { batchRemovals } from '../../../../core/store/files/disk.ts'
+import {
+  shardFolder,
+  streamFolder,
+  streamMarksFolder,
+} from '../../../../core/store/files/layout.ts'
+import { scanStream } from '../../../../core/store/streams/stream-scan.ts'
+import { StreamWriter } from '../../../../core/store/streams/stream-writer.ts'
+import { chunkHeaderBytes } from '../../../../shared/stream/chunk.ts'
+import { newFolder, removeFolders, StoreBench } from '../../store/store-bench.ts'
 import { fastDisk } from './support.ts'
 
 afterAll(removeFolders)

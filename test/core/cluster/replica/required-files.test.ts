@@ -1,12 +1,12 @@
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test, vi } from 'vitest'
-import { backupSource } from '../../../core/cluster-node/commands.ts'
-import { FileOpKind } from '../../../core/replica/file-op.ts'
-import { Replica } from '../../../core/replica/replica.ts'
-import { markRequiredFiles } from '../../../core/replica/required-files.ts'
-import { replicaFiles, replicaFolder } from '../../../core/store/files/layout.ts'
-import { newFolder, removeFolders } from '../store/store-bench.ts'
+import { backupSource } from '../../../../core/cluster/node/commands.ts'
+import { FileOpKind } from '../../../../core/cluster/replica/file-op.ts'
+import { Replica } from '../../../../core/cluster/replica/replica.ts'
+import { markRequiredFiles } from '../../../../core/cluster/replica/required-files.ts'
+import { replicaFiles, replicaFolder } from '../../../../core/store/files/layout.ts'
+import { newFolder, removeFolders } from '../../store/store-bench.ts'
 import { blockOf, events, fastDisk } from './support.ts'
 
 afterAll(removeFolders)

@@ -3,12 +3,12 @@
 import { appendFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
-import { replaceFile } from '../../../core/replica/replicated-disk.ts'
-import { RowFile, recordsOf } from '../../../core/replica/row-file.ts'
-import type { RowNews } from '../../../core/store/files/thread-storage.ts'
-import { tableKey } from '../../../core/store/metadata/key-value-key.ts'
-import { KeyValueStore } from '../../../core/store/metadata/key-value-store.ts'
-import { newFolder, removeFolders } from '../store/store-bench.ts'
+import { replaceFile } from '../../../../core/cluster/replica/replicated-disk.ts'
+import { RowFile, recordsOf } from '../../../../core/cluster/replica/row-file.ts'
+import type { RowNews } from '../../../../core/store/files/thread-storage.ts'
+import { tableKey } from '../../../../core/store/metadata/key-value-key.ts'
+import { KeyValueStore } from '../../../../core/store/metadata/key-value-store.ts'
+import { newFolder, removeFolders } from '../../store/store-bench.ts'
 import { fastDisk } from './support.ts'
 
 afterAll(removeFolders)

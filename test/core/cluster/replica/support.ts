@@ -3,13 +3,13 @@
 import { mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import type { FileOp } from '../../../core/replica/file-op.ts'
-import { encodeOp, wordsOfOp } from '../../../core/replica/file-op.ts'
-import type { ReplicaEvents } from '../../../core/replica/replica.ts'
-import type { Disk } from '../../../core/store/files/disk.ts'
-import { nodeDisk } from '../../../core/store/files/disk.ts'
-import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
-import { buildBlock } from '../../../core/store/format/feed-record.ts'
+import type { FileOp } from '../../../../core/cluster/replica/file-op.ts'
+import { encodeOp, wordsOfOp } from '../../../../core/cluster/replica/file-op.ts'
+import type { ReplicaEvents } from '../../../../core/cluster/replica/replica.ts'
+import type { Disk } from '../../../../core/store/files/disk.ts'
+import { nodeDisk } from '../../../../core/store/files/disk.ts'
+import type { FeedBlock } from '../../../../core/store/format/feed-record.ts'
+import { buildBlock } from '../../../../core/store/format/feed-record.ts'
 
 export const fastDisk: Disk = {
   ...nodeDisk,

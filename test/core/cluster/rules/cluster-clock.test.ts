@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ClusterClock } from '../../../core/cluster/cluster-clock.ts'
+import { ClusterClock } from '../../../../core/cluster/rules/cluster-clock.ts'
 
 const hour = 3_600_000
 

@@ -1,9 +1,9 @@
 import { afterAll, expect, test } from 'vitest'
-import { lacksBlocks } from '../../../core/cluster/epoch-ends.ts'
-import { readCheckpoint, writeCheckpoint } from '../../../core/replica/checkpoint.ts'
-import { Replica } from '../../../core/replica/replica.ts'
+import { readCheckpoint, writeCheckpoint } from '../../../../core/cluster/replica/checkpoint.ts'
+import { Replica } from '../../../../core/cluster/replica/replica.ts'
+import { lacksBlocks } from '../../../../core/cluster/rules/epoch-ends.ts'
+import { newFolder, removeFolders } from '../../store/store-bench.ts'
 import { blockOf, events, fastDisk } from '../replica/support.ts'
-import { newFolder, removeFolders } from '../store/store-bench.ts'
 
 afterAll(removeFolders)
 
@@ -20,7 +20,7 @@ function positionAfter(epochs: number[], numbers: number[], folder = newFolder()
 }
 
 function historyAfter(epochs: number[], numbers: number[]) {
-  const { id, ends } = positionAfter(epochs, numbers)
+  const { id, ends = [] } = positionAfter(epochs, numbers)
   return { position: id, epochEnds: ends }
 }
 
@@ -35,7 +35,7 @@ test.each([
   ['is too old to tell', 100, 3, false],
 ])('a node that %s', (_, epoch, number, isLost) => {
   const leader = historyAfter([100, 200, 300, 400, 500, 600], [1, 2])
-  expect(lacksBlocks(leader, { position: { epoch, number } })).toBe(isLost)
+  expect(lacksBlocks(leader, { position: { epoch, number }, epochEnds: [] })).toBe(isLost)
 })
 
 test('a leader that uses an epoch again is told by the epoch before', () => {
@@ -44,9 +44,8 @@ test('a leader that uses an epoch again is told by the epoch before', () => {
   expect(lacksBlocks(historyAfter([100, 200, 300], [1, 2]), own)).toBe(false)
 })
 
-test('nothing is concluded from a restored backup, or from a leader of an older version', () => {
+test('nothing is concluded from a restored backup', () => {
   expect(lacksBlocks(historyAfter([100], [1]), historyAfter([1], [5]))).toBe(false)
-  expect(lacksBlocks({ position: { epoch: 200, number: 1 } }, historyAfter([100], [5]))).toBe(false)
 })
 
 test('a checkpoint has room for them after a million takeovers and a trillion blocks', () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import type { Feed } from '../../../core/cluster/feed.ts'
-import { Follower } from '../../../core/cluster/follower.ts'
-import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
+import type { Feed } from '../../../../core/cluster/rules/feed.ts'
+import { Follower } from '../../../../core/cluster/rules/follower.ts'
+import type { FeedBlock } from '../../../../core/store/format/feed-record.ts'
 
 /** A member has missed so many blocks of a leader, and then hears of the next leader. */
 async function catchUp(

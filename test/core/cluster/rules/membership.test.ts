@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { NodeStatus } from '../../../core/cluster/membership.ts'
-import { Membership } from '../../../core/cluster/membership.ts'
+import type { NodeStatus } from '../../../../core/cluster/rules/membership.ts'
+import { Membership } from '../../../../core/cluster/rules/membership.ts'
 
 function status(name: string, changes: Partial<NodeStatus> = {}): NodeStatus {
   const position = { epoch: 65, number: 10 }

@@ -2,7 +2,7 @@
 
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { ConfirmTracker } from '../../../core/confirm/confirm-tracker.ts'
+import { ConfirmTracker } from '../../../../core/model/confirm/confirm-tracker.ts'
 
 /** All runs there are: positive numbers are confirms, negative ones nacks. */
 function runs(tracker: ConfirmTracker, committedUpTo: number): number[] {

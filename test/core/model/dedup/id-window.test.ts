@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { IdWindow } from '../../../core/dedup/id-window.ts'
-import { MessageIdentity } from '../../../core/dedup/message-id.ts'
-import { encodeProperties } from '../../../shared/message/properties.ts'
-import type { FieldValue } from '../../../shared/message/value.ts'
+import { IdWindow } from '../../../../core/model/dedup/id-window.ts'
+import { MessageIdentity } from '../../../../core/model/dedup/message-id.ts'
+import { encodeProperties } from '../../../../shared/message/properties.ts'
+import type { FieldValue } from '../../../../shared/message/value.ts'
 
 test('the oldest id goes first, seeing one again does not make it younger', () => {
   const gone: string[] = []

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import type { JournalContext } from '../../../core/dedup/id-journal.ts'
-import { QueueIds } from '../../../core/dedup/queue-ids.ts'
-import type { BacklogOwner } from '../../../core/log/log.ts'
+import type { JournalContext } from '../../../../core/model/dedup/id-journal.ts'
+import { QueueIds } from '../../../../core/model/dedup/queue-ids.ts'
+import type { BacklogOwner } from '../../../../core/model/log/log.ts'
 
 const bytes = Buffer.alloc(256)
 const settings = {

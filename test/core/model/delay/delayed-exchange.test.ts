@@ -1,18 +1,18 @@
 // Delayed exchanges of a node whose clock the test moves.
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { DelayedReleases } from '../../../core/dispatch/delayed-releases.ts'
+import { DelayedReleases } from '../../../../core/shard/dispatch/delayed-releases.ts'
 import type {
   CommandAnswer,
   CommandName,
   CommandOf,
   CommandReplies,
-} from '../../../shared/bus/commands.ts'
-import { EntryFlag } from '../../../shared/bus/wire.ts'
-import { decodeHeaders, encodeProperties } from '../../../shared/message/properties.ts'
-import type { FieldTable } from '../../../shared/message/value.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+} from '../../../../shared/bus/commands.ts'
+import { EntryFlag } from '../../../../shared/bus/wire.ts'
+import { decodeHeaders, encodeProperties } from '../../../../shared/message/properties.ts'
+import type { FieldTable } from '../../../../shared/message/value.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 class World {
   readonly node: SimNode

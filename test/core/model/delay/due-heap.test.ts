@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { delayOf, withServedDelay } from '../../../core/delay/delay-header.ts'
-import { DueHeap } from '../../../core/delay/due-heap.ts'
-import { decodeHeaders, encodeProperties } from '../../../shared/message/properties.ts'
-import type { FieldValue } from '../../../shared/message/value.ts'
+import { delayOf, writeWithServedDelay } from '../../../../core/model/delay/delay-header.ts'
+import { DueHeap } from '../../../../core/model/delay/due-heap.ts'
+import { Writer } from '../../../../shared/bytes/writer.ts'
+import { decodeHeaders, encodeProperties } from '../../../../shared/message/properties.ts'
+import type { FieldValue } from '../../../../shared/message/value.ts'
 
 test('a heap gives positions in order of time, then of position', () => {
   const heap = new DueHeap()
@@ -47,7 +48,9 @@ test.each(headers)('x-delay as %s', (_, value, delay) => {
   const props = encodeProperties({ headers: table, contentType: 'a', expiration: '5' })
   expect(delayOf(props, 0, props.length)).toBe(delay)
   if (delay <= 0) return
-  const served = withServedDelay(props, 0, props.length, delay)
+  const writer = new Writer()
+  writeWithServedDelay(writer, props, 0, props.length, delay)
+  const served = writer.finish()
   expect(delayOf(served, 0, served.length)).toBe(-delay)
   expect(decodeHeaders(served, 0, served.length).map(([key]) => key)).toEqual(['other', 'x-delay'])
 })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { AliveSet } from '../../../core/log/alive-set.ts'
+import { AliveSet } from '../../../../core/model/log/alive-set.ts'
 
 test('ranges that are taken out, in whatever order, leave exactly the rest', () => {
   const set = new AliveSet()

@@ -10,7 +10,7 @@ import {
   historyCountMax,
   reasonOf,
   returnedOnce,
-} from '../../../core/log/delivery-history.ts'
+} from '../../../../core/model/log/delivery-history.ts'
 
 describe('the delivery history', () => {
   test('hold what a Map would hold', async () => {

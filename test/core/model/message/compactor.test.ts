@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { Compactor } from '../../../core/message/compactor.ts'
-import { MessageTable } from '../../../core/message/message-table.ts'
-import { Arena, createArena, slabBytes } from '../../../shared/bus/arena.ts'
-import { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
-import { SlabWriter } from '../../../shared/bus/slab-writer.ts'
+import { Compactor } from '../../../../core/model/message/compactor.ts'
+import { MessageTable } from '../../../../core/model/message/message-table.ts'
+import { Arena, createArena, slabBytes } from '../../../../shared/bus/arena.ts'
+import { SlabReclaimer } from '../../../../shared/bus/slab-reclaimer.ts'
+import { SlabWriter } from '../../../../shared/bus/slab-writer.ts'
 
 const bodySize = 1024
 

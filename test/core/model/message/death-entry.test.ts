@@ -1,12 +1,12 @@
 // Heads of dead letters: keys, x-death and its companions, and what stays as it was.
 
 import { describe, expect, test } from 'vitest'
-import { DeathEntry, isDeathCycle } from '../../../core/message/death-entry.ts'
-import { shortstrBytes } from '../../../shared/bytes/utf8.ts'
-import type { BasicProperties } from '../../../shared/message/properties.ts'
-import { decodeProperties, encodeProperties } from '../../../shared/message/properties.ts'
-import type { FieldTable, FieldValue } from '../../../shared/message/value.ts'
-import { fieldOf, longField, textField } from '../../../shared/message/value.ts'
+import { DeathEntry, isDeathCycle } from '../../../../core/model/message/death-entry.ts'
+import { shortstrBytes } from '../../../../shared/bytes/utf8.ts'
+import type { BasicProperties } from '../../../../shared/message/properties.ts'
+import { decodeProperties, encodeProperties } from '../../../../shared/message/properties.ts'
+import type { FieldTable, FieldValue } from '../../../../shared/message/value.ts'
+import { fieldOf, longField, textField } from '../../../../shared/message/value.ts'
 
 interface Head {
   readonly exchange: string

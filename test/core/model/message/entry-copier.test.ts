@@ -3,11 +3,11 @@
 
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { EntryCopier } from '../../../core/message/entry-copier.ts'
-import { Arena, createArena } from '../../../shared/bus/arena.ts'
-import { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
-import { SlabWriter } from '../../../shared/bus/slab-writer.ts'
-import { entryWords, extentWords } from '../../../shared/bus/wire.ts'
+import { EntryCopier } from '../../../../core/model/message/entry-copier.ts'
+import { Arena, createArena } from '../../../../shared/bus/arena.ts'
+import { SlabReclaimer } from '../../../../shared/bus/slab-reclaimer.ts'
+import { SlabWriter } from '../../../../shared/bus/slab-writer.ts'
+import { entryWords, extentWords } from '../../../../shared/bus/wire.ts'
 
 const slabSize = 16 * 1024
 const exchangeAndKeySize = 9

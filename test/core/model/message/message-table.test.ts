@@ -2,9 +2,9 @@
 
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { MessageTable } from '../../../core/message/message-table.ts'
-import { Arena, createArena } from '../../../shared/bus/arena.ts'
-import { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
+import { MessageTable } from '../../../../core/model/message/message-table.ts'
+import { Arena, createArena } from '../../../../shared/bus/arena.ts'
+import { SlabReclaimer } from '../../../../shared/bus/slab-reclaimer.ts'
 
 const slabSize = 4096
 

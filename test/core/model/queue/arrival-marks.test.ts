@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ArrivalMarks } from '../../../core/queue/arrival-marks.ts'
+import { ArrivalMarks } from '../../../../core/model/queue/arrival-marks.ts'
 
 test('the times of a long backlog are known within a thirtieth of its age', () => {
   const marks = new ArrivalMarks()

@@ -2,28 +2,29 @@
 
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { MemoryLog } from '../../../core/log/log.ts'
-import { MessageTable } from '../../../core/message/message-table.ts'
-import type { ConsumerChannel } from '../../../core/queue/consumer.ts'
-import { Consumer } from '../../../core/queue/consumer.ts'
-import { DeliveryBudget } from '../../../core/queue/delivery-budget.ts'
-import type { DeliveryHolder } from '../../../core/queue/delivery-holder.ts'
-import { Latencies } from '../../../core/queue/latencies.ts'
-import { MessageQueue } from '../../../core/queue/message-queue.ts'
-import { Unacked } from '../../../core/queue/unacked.ts'
-import { ShardClock } from '../../../core/time/clock.ts'
-import { TimerWheel } from '../../../core/time/timer-wheel.ts'
-import { Arena, createArena } from '../../../shared/bus/arena.ts'
-import { createDoorbell, Doorbell } from '../../../shared/bus/doorbell.ts'
-import { Lane } from '../../../shared/bus/lane.ts'
-import { createRing, RingReader, RingWriter } from '../../../shared/bus/ring.ts'
-import { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
-import { EntryFlag, Outcome, priorityShift, Record } from '../../../shared/bus/wire.ts'
-import { encodeProperties } from '../../../shared/message/properties.ts'
-import type { QueueSettings } from '../../../shared/queue-settings.ts'
-import { plainSettings } from '../../../shared/topology/effective-settings.ts'
-import type { Died } from '../../support/bounds-model.ts'
-import { BoundsModel } from '../../support/bounds-model.ts'
+import { MemoryLog } from '../../../../core/model/log/log.ts'
+import { MessageTable } from '../../../../core/model/message/message-table.ts'
+import type { ConsumerChannel } from '../../../../core/model/queue/consumer.ts'
+import { Consumer } from '../../../../core/model/queue/consumer.ts'
+import { DeliveryBudget } from '../../../../core/model/queue/delivery-budget.ts'
+import type { DeliveryHolder } from '../../../../core/model/queue/delivery-holder.ts'
+import { Latencies } from '../../../../core/model/queue/latencies.ts'
+import { MessageQueue } from '../../../../core/model/queue/message-queue.ts'
+import { Unacked } from '../../../../core/model/queue/unacked.ts'
+import { ShardClock } from '../../../../core/model/time/clock.ts'
+import { TimerWheel } from '../../../../core/model/time/timer-wheel.ts'
+import { Arena, createArena } from '../../../../shared/bus/arena.ts'
+import { createDoorbell, Doorbell } from '../../../../shared/bus/doorbell.ts'
+import { Lane } from '../../../../shared/bus/lane.ts'
+import { createRing, RingReader, RingWriter } from '../../../../shared/bus/ring.ts'
+import { SlabReclaimer } from '../../../../shared/bus/slab-reclaimer.ts'
+import { EntryFlag, Outcome, priorityShift, Record } from '../../../../shared/bus/wire.ts'
+import { encodeProperties } from '../../../../shared/message/properties.ts'
+import type { QueueSettings } from '../../../../shared/queue-settings.ts'
+import { plainSettings } from '../../../../shared/topology/effective-settings.ts'
+import type { Died } from '../../../support/bounds-model.ts'
+import { BoundsModel } from '../../../support/bounds-model.ts'
+import { isNightly } from '../../../support/nightly.ts'
 
 const start = 1000
 
@@ -281,7 +282,7 @@ test('a queue with times, limits and priorities does what the model does', async
       (some, priorityMax, program) =>
         run({ ...plainSettings, ...dead, ...some, priorityMax }, program),
     ),
-    { numRuns: Number(process.env['BOUNDS_RUNS'] ?? 500) },
+    { numRuns: isNightly ? 10_000 : 500 },
   )
 })
 

@@ -2,8 +2,8 @@
 
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { ConsumerChannel } from '../../../core/queue/consumer.ts'
-import { Block, Consumer, ConsumerRing } from '../../../core/queue/consumer.ts'
+import type { ConsumerChannel } from '../../../../core/model/queue/consumer.ts'
+import { Block, Consumer, ConsumerRing } from '../../../../core/model/queue/consumer.ts'
 
 // The order of consumers depends on nothing of their channel or queue.
 const channel = {} as ConsumerChannel

@@ -5,11 +5,11 @@ import {
   remoteLimit,
   unreadHeaderBytesMax,
   unsentRemoteBytesMax,
-} from '../../../core/queue/delivery-budget.ts'
-import { EntryFlag, Outcome } from '../../../shared/bus/wire.ts'
-import { encodeHeader } from '../../support/amqp-wire.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+} from '../../../../core/model/queue/delivery-budget.ts'
+import { EntryFlag, Outcome } from '../../../../shared/bus/wire.ts'
+import { encodeHeader } from '../../../support/amqp-wire.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 const batch = 8
 const large = encodeHeader(1, 0, {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { ExpiryRuns } from '../../../core/queue/expiry-runs.ts'
+import { ExpiryRuns } from '../../../../core/model/queue/expiry-runs.ts'
 
 const step = fc.record({
   /** Later than the one before by so much; negative: earlier. */

@@ -1,8 +1,8 @@
 // Serial-number arithmetic of link credit (AMQP 1.0, 2.6.7).
 
 import { expect, test } from 'vitest'
-import { LinkCredit } from '../../../core/queue/link-credit.ts'
-import { LinkFlag } from '../../../shared/bus/wire.ts'
+import { LinkCredit } from '../../../../core/model/queue/link-credit.ts'
+import { LinkFlag } from '../../../../shared/bus/wire.ts'
 
 test('credit is what the receiver grants less what is on its way to it', () => {
   const link = new LinkCredit()

@@ -2,25 +2,25 @@
 
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { MemoryLog } from '../../../core/log/log.ts'
-import { MessageTable } from '../../../core/message/message-table.ts'
-import type { ConsumerChannel } from '../../../core/queue/consumer.ts'
-import { Block, Consumer } from '../../../core/queue/consumer.ts'
-import { DeliveryBudget } from '../../../core/queue/delivery-budget.ts'
-import type { DeliveryHolder } from '../../../core/queue/delivery-holder.ts'
-import { Latencies } from '../../../core/queue/latencies.ts'
-import { MessageQueue } from '../../../core/queue/message-queue.ts'
-import { rowsPerStep } from '../../../core/queue/row-release.ts'
-import { Unacked } from '../../../core/queue/unacked.ts'
-import { ShardClock } from '../../../core/time/clock.ts'
-import { TimerWheel } from '../../../core/time/timer-wheel.ts'
-import { Arena, createArena } from '../../../shared/bus/arena.ts'
-import { createDoorbell, Doorbell } from '../../../shared/bus/doorbell.ts'
-import { Lane } from '../../../shared/bus/lane.ts'
-import { createRing, RingReader, RingWriter } from '../../../shared/bus/ring.ts'
-import { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
-import { EntryFlag, LinkFlag, Outcome, Record } from '../../../shared/bus/wire.ts'
-import { plainSettings } from '../../../shared/topology/effective-settings.ts'
+import { MemoryLog } from '../../../../core/model/log/log.ts'
+import { MessageTable } from '../../../../core/model/message/message-table.ts'
+import type { ConsumerChannel } from '../../../../core/model/queue/consumer.ts'
+import { Block, Consumer } from '../../../../core/model/queue/consumer.ts'
+import { DeliveryBudget } from '../../../../core/model/queue/delivery-budget.ts'
+import type { DeliveryHolder } from '../../../../core/model/queue/delivery-holder.ts'
+import { Latencies } from '../../../../core/model/queue/latencies.ts'
+import { MessageQueue } from '../../../../core/model/queue/message-queue.ts'
+import { rowsPerStep } from '../../../../core/model/queue/row-release.ts'
+import { Unacked } from '../../../../core/model/queue/unacked.ts'
+import { ShardClock } from '../../../../core/model/time/clock.ts'
+import { TimerWheel } from '../../../../core/model/time/timer-wheel.ts'
+import { Arena, createArena } from '../../../../shared/bus/arena.ts'
+import { createDoorbell, Doorbell } from '../../../../shared/bus/doorbell.ts'
+import { Lane } from '../../../../shared/bus/lane.ts'
+import { createRing, RingReader, RingWriter } from '../../../../shared/bus/ring.ts'
+import { SlabReclaimer } from '../../../../shared/bus/slab-reclaimer.ts'
+import { EntryFlag, LinkFlag, Outcome, Record } from '../../../../shared/bus/wire.ts'
+import { plainSettings } from '../../../../shared/topology/effective-settings.ts'
 
 /** A delivery as the gateway reads it; `message` is the number it was published with. */
 interface Seen {
@@ -136,7 +136,7 @@ class Bench {
     return seen
   }
 
-  /** As the shard settles one delivery (core/requests/settlement.ts). */
+  /** As the shard settles one delivery (core/shard/requests/settlement.ts). */
   settle(holder: DeliveryHolder, id: number, outcome: number): void {
     const { unacked } = this.channel
     const slot = unacked.slotOf(id)

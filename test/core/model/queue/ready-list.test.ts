@@ -2,9 +2,9 @@
 
 import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
-import { browse, takeOut } from '../../../core/queue/browse.ts'
-import { PositionHeap } from '../../../core/queue/position-heap.ts'
-import { ReadyList } from '../../../core/queue/ready-list.ts'
+import { browse, takeOut } from '../../../../core/model/queue/browse.ts'
+import { PositionHeap } from '../../../../core/model/queue/position-heap.ts'
+import { ReadyList } from '../../../../core/model/queue/ready-list.ts'
 
 interface Place {
   readonly row: number

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Sampler } from '../../../core/queue/sampler.ts'
+import { Sampler } from '../../../../core/model/queue/sampler.ts'
 
 /** Passes messages with these times of arrival; returns those that were timed, with their weights. */
 function pass(

@@ -2,7 +2,7 @@
 
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { Unacked } from '../../../core/queue/unacked.ts'
+import { Unacked } from '../../../../core/model/queue/unacked.ts'
 
 /** An empty table whose next id is `id`. */
 function startingAt(id: number): Unacked {

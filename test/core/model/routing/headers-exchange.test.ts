@@ -1,13 +1,17 @@
 // The lists of a headers exchange, compared with a search through all bindings.
 
 import { expect, test } from 'vitest'
-import { headersExchange } from '../../../core/routing/headers-exchange.ts'
-import { noFacts } from '../../../core/routing/router.ts'
-import { sameFieldValue } from '../../../shared/message/field-equality.ts'
-import type { FieldTable, FieldValue } from '../../../shared/message/value.ts'
-import { fieldOf, textField } from '../../../shared/message/value.ts'
-import type { BindingRecord, BindingTable, RouteInput } from '../../../shared/topology/records.ts'
-import { Random } from '../../sim/random.ts'
+import { headersExchange } from '../../../../core/model/routing/headers-exchange.ts'
+import { noFacts } from '../../../../core/model/routing/router.ts'
+import { sameFieldValue } from '../../../../shared/message/field-equality.ts'
+import type { FieldTable, FieldValue } from '../../../../shared/message/value.ts'
+import { fieldOf, textField } from '../../../../shared/message/value.ts'
+import type {
+  BindingRecord,
+  BindingTable,
+  RouteInput,
+} from '../../../../shared/topology/records.ts'
+import { Random } from '../../../sim/random.ts'
 
 /** Some of these are equal although their types differ, and others differ although they look the same. */
 const values: readonly FieldValue[] = [

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, expect, test } from 'vitest'
-import type { Route } from '../../../core/routing/router.ts'
-import { newRoute, noFacts, Router } from '../../../core/routing/router.ts'
-import { EntryForm } from '../../../shared/bus/wire.ts'
+import type { Route } from '../../../../core/model/routing/router.ts'
+import { newRoute, noFacts, Router } from '../../../../core/model/routing/router.ts'
+import { EntryForm } from '../../../../shared/bus/wire.ts'
 import {
   MqttFlag,
   topicFilterArgument,
   topicToRoutingKey,
-} from '../../../shared/message/native-part.ts'
-import type { FieldTable } from '../../../shared/message/value.ts'
-import type { MessageFacts } from '../../../shared/topology/records.ts'
+} from '../../../../shared/message/native-part.ts'
+import type { FieldTable } from '../../../../shared/message/value.ts'
+import type { MessageFacts } from '../../../../shared/topology/records.ts'
 import type { Node } from '../topology/fixture.ts'
 import {
   bindExchange,

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { TargetList } from '../../../core/routing/target-list.ts'
-import { countHashWords, TopicTrie } from '../../../core/routing/topic-trie.ts'
-import type { RouteTarget } from '../../../shared/topology/records.ts'
+import { TargetList } from '../../../../core/model/routing/target-list.ts'
+import { countHashWords, TopicTrie } from '../../../../core/model/routing/topic-trie.ts'
+import type { RouteTarget } from '../../../../shared/topology/records.ts'
 
 const encoder = new TextEncoder()
 

@@ -1,6 +1,6 @@
 import { serialize } from 'node:v8'
 import { expect, test } from 'vitest'
-import { AckWindow } from '../../../core/stream/ack-window.ts'
+import { AckWindow } from '../../../../core/model/stream/ack-window.ts'
 
 test('progress waits for held messages, and what is settled behind them takes no room', () => {
   const window = new AckWindow()

@@ -1,8 +1,8 @@
 // Who is the single active consumer when the members of a group come again to a new leader of a cluster.
 
 import { expect, test } from 'vitest'
-import type { GroupMember } from '../../../core/stream/active-group.ts'
-import { ActiveGroup } from '../../../core/stream/active-group.ts'
+import type { GroupMember } from '../../../../core/model/stream/active-group.ts'
+import { ActiveGroup } from '../../../../core/model/stream/active-group.ts'
 
 const member = (): GroupMember => ({ activate: () => {}, deactivate: (done) => done() })
 

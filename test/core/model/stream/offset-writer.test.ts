@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { OffsetWriter } from '../../../core/stream/offset-writer.ts'
-import type { ShardClock } from '../../../core/time/clock.ts'
-import { TimerWheel } from '../../../core/time/timer-wheel.ts'
-import { createNodeWords, NodeWord } from '../../../shared/bus/link.ts'
+import { OffsetWriter } from '../../../../core/model/stream/offset-writer.ts'
+import type { ShardClock } from '../../../../core/model/time/clock.ts'
+import { TimerWheel } from '../../../../core/model/time/timer-wheel.ts'
+import { createNodeWords, NodeWord } from '../../../../shared/bus/link.ts'
 
 function setUp() {
   const [nodeWords, timers, clock] = [

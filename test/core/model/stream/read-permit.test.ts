@@ -1,11 +1,11 @@
 // The consumers of one connection take turns with large messages of a stream.
 
 import { expect, test } from 'vitest'
-import type { CursorOptions, CursorOwner } from '../../../core/log/stream-log.ts'
-import type { StreamQueue } from '../../../core/stream/stream-queue.ts'
-import { textField } from '../../../shared/message/value.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+import type { CursorOptions, CursorOwner } from '../../../../core/model/log/stream-log.ts'
+import type { StreamQueue } from '../../../../core/model/stream/stream-queue.ts'
+import { textField } from '../../../../shared/message/value.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 /** Three consumers with link credit, whose cursors have all asked for a permit. One message fills the window. */
 function setUp() {

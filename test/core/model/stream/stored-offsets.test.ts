@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { StoredOffsets } from '../../../core/stream/stored-offsets.ts'
+import { StoredOffsets } from '../../../../core/model/stream/stored-offsets.ts'
 
 test('only the lowest offsets of deleted messages give way to a new name', () => {
   const offsets = new StoredOffsets(2000)

@@ -2,7 +2,7 @@
 
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { TimerWheel } from '../../../core/time/timer-wheel.ts'
+import { TimerWheel } from '../../../../core/model/time/timer-wheel.ts'
 
 interface Timer {
   readonly key: number

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest'
-import type { Authenticate } from '../../../core/topology/registry-op.ts'
-import { compileAccessPattern } from '../../../shared/topology/name-matcher.ts'
-import { hashPassword, verifyPassword } from '../../../shared/topology/passwords.ts'
+import type { Authenticate } from '../../../../core/model/topology/registry-op.ts'
+import { compileAccessPattern } from '../../../../shared/topology/name-matcher.ts'
+import { hashPassword, verifyPassword } from '../../../../shared/topology/passwords.ts'
 import {
   checkAccess,
   checkTopicAccess,
   hasTopicPermissions,
-} from '../../../shared/topology/permissions.ts'
+} from '../../../../shared/topology/permissions.ts'
 import type { Node } from './fixture.ts'
 import { addUser, newNode } from './fixture.ts'
 

@@ -2,14 +2,18 @@
 
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { bindingTables } from '../../../core/routing/binding-tables.ts'
-import type { RegistryOp } from '../../../core/topology/registry-op.ts'
-import { nodeUser } from '../../../shared/topology/permissions.ts'
-import { Topology } from '../../../shared/topology/topology.ts'
-import { catchUp, describeTopology, summarize } from '../../../shared/topology/topology-catch-up.ts'
-import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
-import { changesThatMake } from '../../../shared/topology/topology-copy.ts'
-import { TopologyDigests } from '../../../shared/topology/topology-digests.ts'
+import { bindingTables } from '../../../../core/model/routing/binding-tables.ts'
+import type { RegistryOp } from '../../../../core/model/topology/registry-op.ts'
+import { nodeUser } from '../../../../shared/topology/permissions.ts'
+import { Topology } from '../../../../shared/topology/topology.ts'
+import {
+  catchUp,
+  describeTopology,
+  summarize,
+} from '../../../../shared/topology/topology-catch-up.ts'
+import type { TopologyChange } from '../../../../shared/topology/topology-change.ts'
+import { changesThatMake } from '../../../../shared/topology/topology-copy.ts'
+import { TopologyDigests } from '../../../../shared/topology/topology-digests.ts'
 import { opsOn } from './every-op.ts'
 import { addUser, newNode } from './fixture.ts'
 

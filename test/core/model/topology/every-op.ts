@@ -1,6 +1,6 @@
 // Requests that lead to every kind of change that is stored, for tests that choose among them at random.
 
-import type { RegistryOp } from '../../../core/topology/registry-op.ts'
+import type { RegistryOp } from '../../../../core/model/topology/registry-op.ts'
 import { exchangeDeclare, queueDeclare } from './fixture.ts'
 
 export const deletion = { op: 'queueDelete', ifUnused: false, ifEmpty: false } as const
@@ -9,6 +9,7 @@ export const binding = { routingKey: 'k', arguments: [] } as const
 export function opsOn(vhost: string, name: string, other: string): RegistryOp[] {
   const patterns = { configure: other, write: other, read: other }
   const policy = { op: 'setPolicy', vhost, name, pattern: other } as const
+  const type = name < other ? 'quorum' : 'classic'
   return [
     queueDeclare(name, { autoDelete: name === other }),
     { ...deletion, queue: name },
@@ -18,6 +19,8 @@ export function opsOn(vhost: string, name: string, other: string): RegistryOp[] 
     { op: 'queueBind', queue: name, exchange: other, ...binding },
     { op: 'queueUnbind', queue: name, exchange: other, ...binding },
     { op: 'exchangeBind', destination: name, source: other, ...binding },
+    { op: 'queueAlter', queue: name, arguments: [['x-queue-type', { type: 'S', value: type }]] },
+    { op: 'queueAlter', queue: name, arguments: [], forgetsEarlier: true },
     { op: 'pauseQueue', vhost, queue: name },
     { op: 'resumeQueue', vhost, queue: name },
     { op: 'addVhost', name: 'v' },

@@ -1,18 +1,22 @@
 // A registry and its topology in one place: what it decides is applied at once.
 
-import { bindingTables } from '../../../core/routing/binding-tables.ts'
-import type { Decision, QueueStats, RegistrySettings } from '../../../core/topology/decision.ts'
-import { Registry } from '../../../core/topology/registry.ts'
+import { bindingTables } from '../../../../core/model/routing/binding-tables.ts'
+import type {
+  Decision,
+  QueueStats,
+  RegistrySettings,
+} from '../../../../core/model/topology/decision.ts'
+import { Registry } from '../../../../core/model/topology/registry.ts'
 import type {
   Actor,
   ExchangeDeclare,
   QueueDeclare,
   RegistryOp,
-} from '../../../core/topology/registry-op.ts'
-import type { FieldTable, FieldValue } from '../../../shared/message/value.ts'
-import type { QueueRecord, VhostRecord } from '../../../shared/topology/records.ts'
-import type { TopologyEffect } from '../../../shared/topology/topology.ts'
-import { Topology } from '../../../shared/topology/topology.ts'
+} from '../../../../core/model/topology/registry-op.ts'
+import type { FieldTable, FieldValue } from '../../../../shared/message/value.ts'
+import type { QueueRecord, VhostRecord } from '../../../../shared/topology/records.ts'
+import type { TopologyEffect } from '../../../../shared/topology/topology.ts'
+import { Topology } from '../../../../shared/topology/topology.ts'
 
 export const guest: Actor = { user: 'guest', vhost: '/', owner: 'connection 1' }
 

@@ -1,12 +1,16 @@
-import { RE2JS } from 're2js'
+import type * as Re2 from 're2js'
 import { afterEach, expect, test, vi } from 'vitest'
-import { bindingTables } from '../../../core/routing/binding-tables.ts'
-import type { Principal } from '../../../shared/topology/permissions.ts'
-import { checkAccess, checkTopicAccess } from '../../../shared/topology/permissions.ts'
-import { Topology } from '../../../shared/topology/topology.ts'
-import { changesThatMake } from '../../../shared/topology/topology-copy.ts'
+import { bindingTables } from '../../../../core/model/routing/binding-tables.ts'
+import { lateLibrary } from '../../../../shared/system/late-library.ts'
+import type { Principal } from '../../../../shared/topology/permissions.ts'
+import { checkAccess, checkTopicAccess } from '../../../../shared/topology/permissions.ts'
+import { Topology } from '../../../../shared/topology/topology.ts'
+import { changesThatMake } from '../../../../shared/topology/topology-copy.ts'
 import type { Node } from './fixture.ts'
 import { addUser, newNode } from './fixture.ts'
+
+// An import would give another copy of the library than the broker has.
+const { RE2JS } = lateLibrary<typeof Re2>('re2js')()
 
 afterEach(() => void vi.restoreAllMocks())
 

@@ -1,9 +1,9 @@
 // Which shard a new queue gets when the node of its client leads some of them.
 
 import { expect, test } from 'vitest'
-import type { RegistrySettings } from '../../../core/topology/decision.ts'
-import type { QueueDeclare } from '../../../core/topology/registry-op.ts'
-import { placeQueue } from '../../../shared/placement.ts'
+import type { RegistrySettings } from '../../../../core/model/topology/decision.ts'
+import type { QueueDeclare } from '../../../../core/model/topology/registry-op.ts'
+import { placeQueue } from '../../../../shared/placement.ts'
 import { guest, newNode, queueDeclare, queueNamed, table } from './fixture.ts'
 
 interface Case {

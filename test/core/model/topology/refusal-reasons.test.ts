@@ -1,9 +1,9 @@
 // Why the registry refuses something, apart from how it says so: protocols choose their codes by it.
 
 import { describe, expect, test } from 'vitest'
-import type { RegistrySettings } from '../../../core/topology/decision.ts'
-import type { RegistryOp } from '../../../core/topology/registry-op.ts'
-import type { Reason } from '../../../shared/errors.ts'
+import type { RegistrySettings } from '../../../../core/model/topology/decision.ts'
+import type { RegistryOp } from '../../../../core/model/topology/registry-op.ts'
+import type { Reason } from '../../../../shared/errors.ts'
 import { addUser, exchangeDeclare, newNode, queueDeclare, table } from './fixture.ts'
 
 const login = { op: 'authenticate', mechanism: 'PLAIN', user: 'guest', loopback: true } as const

@@ -1,9 +1,12 @@
 // Every refusal of the registry with its scope, code and text: a table of what clients match on.
 
+import { randomBytes } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
-import type { QueueStats } from '../../../core/topology/decision.ts'
-import type { Actor, RegistryOp } from '../../../core/topology/registry-op.ts'
-import type { FieldTable, FieldValue } from '../../../shared/message/value.ts'
+import type { QueueStats } from '../../../../core/model/topology/decision.ts'
+import type { Actor, RegistryOp } from '../../../../core/model/topology/registry-op.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import { registrySettings } from '../../../../core/shard/registry/provision.ts'
+import type { FieldTable, FieldValue } from '../../../../shared/message/value.ts'
 import type { Node } from './fixture.ts'
 import { addUser, bindQueue, exchangeDeclare, newNode, queueDeclare, table } from './fixture.ts'
 
@@ -476,6 +479,21 @@ describe('limits and settings', () => {
     node.must(queueDeclare('one'))
     expect(node.refusal(queueDeclare('two'))).toBe(
       "channel 406 PRECONDITION_FAILED - cannot declare queue 'two': queue limit in cluster (1) is reached",
+    )
+  })
+
+  test('a type that is turned off', () => {
+    const set = ['queue_types.stream.enabled=false', 'exchange_types.local_random.enabled=false']
+    const node = newNode(registrySettings(loadConfig({ set, env: {} }).config, randomBytes))
+    const ofType = (type: string) =>
+      queueDeclare(type, { arguments: table({ 'x-queue-type': type }) })
+    node.must(ofType('quorum'))
+    expect(node.refusal(ofType('stream'))).toBe(
+      'channel 406 PRECONDITION_FAILED - stream queue is disabled by configuration (queue_types.stream.enabled)',
+    )
+    node.must(exchangeDeclare('x', 'x-random'))
+    expect(node.refusal(exchangeDeclare('y', 'x-local-random'))).toContain(
+      'x-local-random exchange is disabled by configuration',
     )
   })
 

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { bindingTables } from '../../../core/routing/binding-tables.ts'
-import type { Actor } from '../../../core/topology/registry-op.ts'
-import { pack, unpack } from '../../../shared/bus/control.ts'
-import { placeQueue } from '../../../shared/placement.ts'
-import { queueSettings } from '../../../shared/topology/effective-settings.ts'
-import { Topology } from '../../../shared/topology/topology.ts'
-import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
+import { bindingTables } from '../../../../core/model/routing/binding-tables.ts'
+import type { Actor } from '../../../../core/model/topology/registry-op.ts'
+import { pack, unpack } from '../../../../shared/bus/control.ts'
+import { placeQueue } from '../../../../shared/placement.ts'
+import { queueSettings } from '../../../../shared/topology/effective-settings.ts'
+import { Topology } from '../../../../shared/topology/topology.ts'
+import type { TopologyChange } from '../../../../shared/topology/topology-change.ts'
 import type { Node } from './fixture.ts'
 import {
   bindExchange,
@@ -136,6 +136,33 @@ describe('queues', () => {
     expect(node.topology.vhosts.get('v')?.queues.get('q')?.type).toBe('classic')
     expect(node.topology.vhosts.get('v')?.queues.get('r')?.type).toBe('quorum')
   })
+
+  test.each([false, true])(
+    'a quorum queue is declared again as a classic one, with relaxed checks: %s',
+    (isRelaxed) => {
+      const node = newNode({ relaxesQuorumChecks: isRelaxed })
+      const declare = (args: Parameters<typeof table>[0], autoDelete = false): void =>
+        void node.must(queueDeclare('q', { arguments: table(args), autoDelete }), guest, {
+          messages: 0,
+          consumers: 0,
+        })
+      declare({ 'x-queue-type': 'quorum', 'x-max-length': 5, 'x-delivery-limit': 3 })
+      const asClassic = (): void =>
+        declare({ 'x-queue-type': 'classic', 'x-max-length': 5, 'x-max-priority': 9 })
+      const asTemporary = (): void => declare({ 'x-max-length': 5 }, true)
+      for (const again of [asClassic, asTemporary]) {
+        if (isRelaxed) again()
+        else expect(again).toThrow(/inequivalent/)
+      }
+      expect(() => declare({ 'x-queue-type': 'classic', 'x-max-length': 6 })).toThrow(
+        /inequivalent/,
+      )
+      expect(() => declare({ 'x-queue-type': 'quorum', 'x-max-length': 5 })).toThrow(
+        /x-delivery-limit/,
+      )
+      expect(queueNamed(node, 'q').type).toBe('quorum')
+    },
+  )
 
   test('deleting answers with the count; what is not there is as good as deleted', () => {
     const node = newNode()

@@ -5,9 +5,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { main, runWarren } from '../../support/run-warren.ts'
+import { main, runWarren } from '../../../support/run-warren.ts'
 
-const entrypoint = join(import.meta.dirname, '../../../.packaging/entrypoint')
+const entrypoint = join(import.meta.dirname, '../../../../.packaging/entrypoint')
 let root: string
 
 beforeEach(() => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { defaultDataDirectory } from '../../../core/config/default-directory.ts'
+import { defaultDataDirectory } from '../../../../core/node/config/default-directory.ts'
 
 test.each([
   ['linux', { HOME: '/home/ada' }, '/home/ada/.local/state/warren'],
@@ -12,7 +12,10 @@ test.each([
   expect(defaultDataDirectory(env, platform, () => false)).toBe(path)
 })
 
-test('the data directory of an earlier version stays in use', () => {
-  const exists = (path: string): boolean => path === 'warren-data/node.json'
-  expect(defaultDataDirectory({ HOME: '/home/ada' }, 'linux', exists)).toBe('warren-data')
-})
+test.each(['node.json', 'metadata'])(
+  'the data directory of release 7094209 stays in use if it has %s',
+  (name) => {
+    const exists = (path: string): boolean => path === `warren-data/${name}`
+    expect(defaultDataDirectory({ HOME: '/home/ada' }, 'linux', exists)).toBe('warren-data')
+  },
+)

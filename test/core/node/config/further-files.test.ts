@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
-import { loadConfig } from '../../../core/config/load.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'warren further-'))
 afterAll(() => rmSync(dir, { recursive: true }))
@@ -62,7 +62,7 @@ test.each([
   [{ ...asGuest, RABBITMQ_CONFIG_FILES: folder }, 'stays out'],
   [{ ...asGuest, WARREN_CONFIG_FILE: file, WARREN_CONFIG_FILES: join(folder, '2*') }, 'gets in'],
 ])('in the container, guest from outside (%#)', (given, outcome) => {
-  const entrypoint = join(import.meta.dirname, '../../../.packaging/entrypoint')
+  const entrypoint = join(import.meta.dirname, '../../../../.packaging/entrypoint')
   const env = { PATH: process.env['PATH'], SYS_PREFIX: dir, ...given }
   // The second word makes it a start.
   const { stderr, stdout } = spawnSync(

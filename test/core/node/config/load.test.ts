@@ -1,37 +1,13 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import os, { tmpdir } from 'node:os'
+import os from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import type { ConfigSources, LoadedConfig } from '../../../core/config/load.ts'
-import { loadConfig } from '../../../core/config/load.ts'
-import { ConfigError } from '../../../core/config/resolution.ts'
-import { isClustered } from '../../../shared/config/cluster-settings.ts'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { vhostDefaults } from '../../../../core/shard/registry/configured-defaults.ts'
+import { isClustered } from '../../../../shared/config/cluster-settings.ts'
+import { useLoader } from './loading.ts'
 
-let folder = ''
-beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'warren-config-'))
-})
-afterAll(() => {
-  rmSync(folder, { recursive: true })
-})
-
-function load(text: string | undefined, rest: Partial<ConfigSources> = {}): LoadedConfig {
-  const file = text === undefined ? undefined : join(folder, 'warren.conf')
-  if (file !== undefined) writeFileSync(file, text ?? '')
-  return loadConfig({ file, env: {}, set: [], ...rest })
-}
-
-function problemsOf(text: string | undefined, rest: Partial<ConfigSources> = {}): string[] {
-  try {
-    load(text, rest)
-  } catch (error) {
-    if (error instanceof ConfigError)
-      return error.problems.map((problem) => problem.replace(`${folder}/`, ''))
-    throw error
-  }
-  return []
-}
+const { folder, load, problemsOf } = useLoader()
 
 describe('precedence', () => {
   test('without any source every setting has its default', () => {
@@ -123,6 +99,39 @@ describe('environment', () => {
     ])
   })
 
+  test.each(['WARREN', 'WARREN_CLUSTER', 'WARREN_MANAGEMENT_TCP', 'WARREN_CLUSTER_TAGS'])(
+    'the variables %s_... of a Service in Kubernetes change nothing',
+    (service) => {
+      const injected = {
+        SERVICE_HOST: '10.0.0.1',
+        SERVICE_PORT: '5672',
+        SERVICE_PORT_AMQP_TLS: '5671',
+        PORT: 'tcp://10.0.0.1:5672',
+        PORT_5672_TCP: 'tcp://10.0.0.1:5672',
+        PORT_5672_TCP_PROTO: 'tcp',
+        PORT_5672_TCP_PORT: '5672',
+        PORT_5672_TCP_ADDR: '10.0.0.1',
+      }
+      const env = Object.fromEntries(
+        Object.entries(injected).map(([name, value]) => [`${service}_${name}`, value]),
+      )
+      expect(load(undefined, { env })).toEqual({ ...load(undefined), sources: expect.anything() })
+      const own = { ...env, WARREN_CLUSTER_PORT: '25000' }
+      expect(load(undefined, { env: own }).config['cluster.port']).toBe(25000)
+    },
+  )
+
+  test('an included file stands in the place of its line', () => {
+    mkdirSync(join(folder, 'parts'))
+    writeFileSync(join(folder, 'parts/a.conf'), 'heartbeat = 2\nchannel_max = 2\ninclude ../last')
+    writeFileSync(join(folder, 'last'), 'vhost_max = 3')
+    const { config, files } = load('heartbeat = 1\ninclude parts/*.conf # all\nchannel_max = 4')
+    expect([config.heartbeat, config.vhost_max, config.channel_max]).toEqual([2, 3, 4])
+    expect(files).toHaveLength(3)
+    expect(load('include nothing.conf').warnings).toEqual([expect.stringContaining('not exist')])
+    expect(problemsOf('include warren.conf')).toEqual([expect.stringContaining('includes itself')])
+  })
+
   test('the file may be named by a variable, for RabbitMQ without its ending', () => {
     writeFileSync(join(folder, 'named.conf'), 'heartbeat = 7')
     const named = { WARREN_CONFIG_FILE: join(folder, 'named.conf') }
@@ -202,7 +211,7 @@ describe('values', () => {
     ['max_message_size = 1024', 1024],
     ['max_message_size = 2MiB', 2 * 1024 * 1024],
     ['max_message_size = 2MB', 2_000_000],
-    ['max_message_size = 64k', 65536],
+    ['max_message_size = 64k', 64000],
     ['max_message_size = 64 kB', 64_000],
   ])('%s is %d bytes', (text, bytes) => {
     expect(load(text).config.max_message_size).toBe(bytes)
@@ -244,7 +253,7 @@ vm_memory_high_watermark.relative = 1.5
 handshake_timeout = 5 days
 listeners.tcp.a = 70000
 auth_mechanisms = PLAIN
-auth_mechanisms.first = PLAIN
+auth_mechanisms.a.b = PLAIN
 auth_mechanisms.1 = plain
 default_users.app.colour = red
 default_pass = encrypted:abc
@@ -256,13 +265,13 @@ shards = infinity`
       "warren.conf:4: bad value 'perhaps' for tcp_listen_options.nodelay: expected true or false",
       "warren.conf:5: bad value 'maybe' for ssl_options.verify: expected one of verify_none, verify_peer",
       "warren.conf:6: bad value '1.5' for vm_memory_high_watermark.relative: expected a number from 0 to 1",
-      "warren.conf:7: bad value '5 days' for handshake_timeout: expected milliseconds (500ms, 10s, 5m) from 1 to 3600000",
+      "warren.conf:7: bad value '5 days' for handshake_timeout: expected milliseconds (500ms, 10s, 5m) from 1 to 3600000, or infinity",
       "warren.conf:8: bad value '70000' for listeners.tcp.a: expected PORT or HOST:PORT, PORT up to 65535",
       "warren.conf:9: bad value 'PLAIN' for auth_mechanisms: expected none (other values belong to keys like auth_mechanisms.1)",
-      "warren.conf:10: bad value 'PLAIN' for auth_mechanisms.first: expected a number as the last part of the key",
+      "warren.conf:10: bad value 'PLAIN' for auth_mechanisms.a.b: expected a key that ends in one number or name",
       "warren.conf:11: bad value 'plain' for auth_mechanisms.1: expected one of PLAIN, AMQPLAIN, ANONYMOUS, EXTERNAL",
       'warren.conf:12: bad value for default_users.app.colour: expected a key that ends in one of name, password, tags, configure, write, read, vhost_pattern',
-      'warren.conf:13: bad value for default_pass: expected a plain value (encrypted ones are not supported)',
+      'warren.conf:13: bad value for default_pass: encrypted values are not supported. Put the output of `rabbitmqctl decrypt_conf_value` into a file, and write default_pass = $(< PATH)',
       "warren.conf:14: bad value 'infinity' for shards: expected a whole number from 1 to 64",
     ])
   })
@@ -412,89 +421,13 @@ test.each(['auth_ldap.timeout', 'auth_ldap.idle_timeout'] as const)(
   },
 )
 
-describe('keys of RabbitMQ without a setting', () => {
-  test.each([
-    'ssl_options.depth = 2',
-    'management.ssl.depth = 2',
-    'web_mqtt.tcp.backlog = 1024',
-    'management.tcp.idle_timeout = 60000',
-    'auth_oauth2.oauth_providers.a.https.depth = 10',
-    'management.oauth_resource_servers.a.oauth_response_type = code',
-    'auth_oauth2.https.hostname_verification = wildcard',
-    'collect_statistics_interval = 10000',
-    'raft.wal_max_size_bytes = 64000000',
-    'mqtt.num_acceptors.tcp = 10',
-    'tcp_listen_options.sndbuf = 32768',
-    'log.file = false',
-    'log.file.level = info',
-    'log.connection.level = warning',
-    'auth_http.authorization_failure_disclosure = true',
-    'auth_oauth2.require_exp = true',
-    'auth_oauth2.discovery.verify_https_endpoints = true',
-    'auth_oauth2.oauth_providers.a.discovery.verify_issuer = false',
-    'management.headers.referrer_policy = same-origin',
-    'management.http.hide_allow_header = true',
-    'management.tcp.max_connections = infinity',
-    'ssl_options = none',
-    'auth_ldap.ssl_options = none',
-    'auth_http.ssl_options = none',
-    'ssl_options.dhfile = /dh.pem',
-    'web_mqtt.ssl.dh = 1234',
-    'management.definitions.require_json_extension = false',
-    'management.require_auth_for_api_reference = false',
-    'management.http_log_dir = /var/log/http',
-    'http_dispatch.access_log_dir = /var/log/http',
-  ])('%s gives a warning, and opens no port', (text) => {
-    const { config, warnings } = load(text)
-    expect(config).toEqual(load('').config)
-    expect(warnings).toEqual([expect.stringContaining('is ignored, since')])
-  })
-
-  test.each(['password', 'psk_identity', 'key.RSAPrivateKey'])(
-    'the refusal of a %s does not tell it',
-    (option) => {
-      expect(problemsOf(`management.listener.ssl_opts.${option} = s3cret`)).toEqual([
-        expect.stringContaining(`${option} = ******** is not supported`),
-      ])
-    },
-  )
-
-  test('another name of a setting is not among them', () => {
-    expect(load('log.default.level = debug').config['log.console.level']).toBe('debug')
-  })
-
-  test.each([
-    'ssl_options.crl_check = peer',
-    'management.ssl.depth = 0',
-    'log.syslog = true',
-    'raft.data_dir = /fast',
-    'management.listener.ssl = true',
-    'auth_oauth2.scope_pattern_syntax = regexpr',
-    'auth_oauth2.resource_servers.a.require_exp = false',
-    'auth_oauth2.discovery.verify_https_endpoints = false',
-    'management.tcp.max_connections = 5000',
-    'management.ssl.max_connections = 5000',
-    'prometheus.tcp.max_connections = 5000',
-    'prometheus.ssl.max_connections = 5000',
-    'web_mqtt.ssl.cert = 1234',
-    'web_stomp.ssl.supported_groups.1 = x25519',
-    'management.definitions.require_json_extension = true',
-    'management.require_auth_for_api_reference = true',
-    'trust_store.directory = /trusted',
-    'http_dispatch.auth_backends.1 = internal',
-    'ssl_options.crl_sources.1 = http',
-  ])('%s stops the start', (text) => {
-    expect(problemsOf(text)).toEqual([expect.stringContaining(`${text} is not supported`)])
-  })
-
-  test.each([
-    'auth_backends.1.authn = internal\nauth_backends.1.authz = internal_loopback',
-    'auth_backends.1 = cache\nauth_cache.cached_backend = internal_loopback',
-  ])('the backend internal_loopback is refused where it would limit nobody: %j', (text) => {
-    expect(problemsOf(text)).toEqual([
-      expect.stringContaining('has to be the backend that authenticates'),
-    ])
-  })
+test.each([
+  'auth_backends.1.authn = internal\nauth_backends.1.authz = internal_loopback',
+  'auth_backends.1 = cache\nauth_cache.cached_backend = internal_loopback',
+])('the backend internal_loopback is refused where it would limit nobody: %j', (text) => {
+  expect(problemsOf(text)).toEqual([
+    expect.stringContaining('has to be the backend that authenticates'),
+  ])
 })
 
 describe('lines that RabbitMQ writes in another way', () => {
@@ -531,8 +464,76 @@ describe('lines that RabbitMQ writes in another way', () => {
     const old = 'ssl_options.versions.2 = tlsv1.1'
     const { config, warnings } = load(`${old}\nssl_options.versions.1 = tlsv1.2`)
     expect(config['ssl_options.versions']).toEqual(['tlsv1.2'])
-    expect(warnings).toEqual([expect.stringContaining('versions.2 is ignored')])
+    expect(warnings).toEqual([expect.stringMatching(/^passed over.*versions.2$/)])
     expect(problemsOf(`${old}\nauth_ldap.ssl_options.versions.1 = tlsv1.2`)).toHaveLength(1)
+  })
+
+  test('none wins over the other lines of its file, wherever it stands', () => {
+    const { config, passedOver } = load('listeners.tcp = none\nlisteners.tcp.default = 5672')
+    expect(config['listeners.tcp']).toEqual([])
+    expect(passedOver).toMatchObject([{ key: 'listeners.tcp.default' }])
+  })
+
+  test.each([
+    ['frame_max', '128KB', 131072],
+    ['default_queue_type', 'rabbit_quorum_queue', 'quorum'],
+    ['definitions.import_backend', 'rabbit_definitions_import_https', 'https'],
+    ['max_channels', '+7', 7, 'channel_max'],
+    ['loopback_users.guest', 'none', [], 'loopback_users'],
+    ['disk_free_limit.absolute', '2G', 2e9],
+    ['vm_memory_high_watermark.absolute', '2Gi', 2 ** 31],
+  ])('%s = %s means %j', (key, value, expected, setting = key) => {
+    expect(load(`${key} = ${value}`).config).toHaveProperty([setting], expected)
+  })
+
+  test('default policies take the units and fields of RabbitMQ', () => {
+    const lines = ['expires = 1d12h', 'message_ttl = 1.5s', 'max_length_bytes = 2MB']
+    const text = [...lines, 'apply_to = quorum_queues', 'classic_queues.ha_mode = all']
+      .map((line) => `default_policies.operator.a.${line}`)
+      .join('\n')
+    expect(vhostDefaults(load(text).config).operatorPolicies[0]?.policy).toMatchObject({
+      applyTo: 'quorum_queues',
+      definition: { expires: 129_600_000, 'message-ttl': 1500, 'max-length-bytes': 2 * 2 ** 20 },
+    })
+  })
+
+  test('a default listener gives way to one that the file puts on its port', () => {
+    const { config, warnings } = load('management.tcp.port = 15674')
+    expect(config['web_stomp.tcp']).toEqual([])
+    expect(config['web_mqtt.tcp']).toHaveLength(1)
+    expect(warnings).toEqual([expect.stringContaining('web_stomp.tcp is not served')])
+  })
+
+  test('the entries of a list can have names', () => {
+    const text = 'auth_ldap.servers.s10 = c\nauth_ldap.servers.s2 = b\nauth_ldap.servers.main = a'
+    expect(load(text).config['auth_ldap.servers']).toEqual(['a', 'b', 'c'])
+  })
+
+  test('only AMQP listens on Unix sockets', () => {
+    expect(load('listeners.tcp.1 = local:/run/a.sock:0').config['listeners.tcp']).toEqual([
+      { name: '1', host: 'unix:/run/a.sock', port: 0 },
+    ])
+    for (const text of [
+      'mqtt.listeners.tcp.1 = unix:/a:0',
+      'mqtt.listeners.tcp.1 = unix:a:0',
+      'listeners.tcp.1 = unix:/a:5672',
+      `listeners.tcp.1 = unix:/${'a'.repeat(107)}:0`,
+    ])
+      expect(problemsOf(text)).toEqual([expect.stringContaining('bad value')])
+  })
+
+  test.each([
+    [['rabbit@localhost'], '', undefined],
+    [[`rabbit@${os.hostname()}`], 'rabbit', undefined],
+    [['rabbit@mq.invalid'], 'rabbit@mq.invalid', undefined],
+    [['rabbit@seed.invalid'], '', 'cluster.nodes = rabbit@seed.invalid,'],
+    [['rabbit@localhost'], 'second@localhost', 'is not this node'],
+    [['rabbit@localhost', 'rabbit@b.invalid'], '', 'classic_config.nodes.3 = '],
+  ])('the list %j on the node %j is a single node, or else says %j', (nodes, name, advice) => {
+    const text = nodes.map((node, at) => `cluster_formation.classic_config.nodes.${at} = ${node}`)
+    const sources = { env: { RABBITMQ_NODENAME: name } }
+    if (advice === undefined) expect(isClustered(load(text.join('\n'), sources).config)).toBe(false)
+    else expect(problemsOf(text.join('\n'), sources)).toEqual([expect.stringContaining(advice)])
   })
 
   test('a cluster of one pod is a single node', () => {

@@ -4,8 +4,8 @@ import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { loadConfig } from '../../../core/config/load.ts'
-import { listenerHost, serviceListeners } from '../../../shared/config/services.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import { listenerHost, serviceListeners } from '../../../../shared/config/services.ts'
 
 let root = ''
 let folder = ''

@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import type { LoadedConfig } from '../../../core/config/load.ts'
-import { loadConfig } from '../../../core/config/load.ts'
-import { renderEffective } from '../../../core/config/render-docs.ts'
+import type { LoadedConfig } from '../../../../core/node/config/load.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import { renderEffective } from '../../../../core/node/config/render-docs.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'warren-references-'))
 const file = join(dir, 'warren.conf')

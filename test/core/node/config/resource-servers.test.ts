@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { loadConfig } from '../../../core/config/load.ts'
-import { renderEffective } from '../../../core/config/render-docs.ts'
-import { effectiveText } from '../../../shared/config/effective-text.ts'
-import { readResourceServers, readSignOns } from '../../../shared/config/resource-servers.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import { renderEffective } from '../../../../core/node/config/render-docs.ts'
+import { effectiveText } from '../../../../shared/config/effective-text.ts'
+import { readResourceServers, readSignOns } from '../../../../shared/config/resource-servers.ts'
 
 const servers = 'auth_oauth2.resource_servers'
 const providers = 'auth_oauth2.oauth_providers'

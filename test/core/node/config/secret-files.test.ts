@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { loadConfig } from '../../../core/config/load.ts'
-import { renderEffective } from '../../../core/config/render-docs.ts'
-import { effectiveText } from '../../../shared/config/effective-text.ts'
-import { settingTable } from '../../../shared/config/schema.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import { renderEffective } from '../../../../core/node/config/render-docs.ts'
+import { effectiveText } from '../../../../shared/config/effective-text.ts'
+import { settingTable } from '../../../../shared/config/schema.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'warren-secret-'))
 const path = join(dir, 'secret')
@@ -54,6 +54,6 @@ test.each([
   'management.oauth_token_endpoint_params.client_secret',
 ])('an encrypted value does not become the secret %s', (key) => {
   expect(() => loadConfig({ env: {}, set: [`${key}=encrypted:AAAA`] })).toThrow(
-    `bad value for ${key}: expected a plain value`,
+    `bad value for ${key}: encrypted values are not supported`,
   )
 })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { digestSettings } from '../../../core/cluster-node/setting-digests.ts'
-import { loadConfig } from '../../../core/config/load.ts'
-import { differingSettings } from '../../../shared/cluster.ts'
+import { digestSettings } from '../../../../core/cluster/node/setting-digests.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import { differingSettings } from '../../../../shared/cluster.ts'
 
 const digest = (set: string[]) => digestSettings(loadConfig({ env: {}, set }).config)
 const ranges = ['allowed_addresses.ada=10.0.0.0/8', 'allowed_addresses.bob=10.1.0.0/16']
@@ -18,6 +18,6 @@ test.each([
   expect(differingSettings(digest(one), digest(other))).toEqual(keys)
 })
 
-test('a node of an older version, which tells no settings, differs in nothing', () => {
+test('a node that is down differs in nothing', () => {
   expect(differingSettings(digest(ranges), undefined)).toEqual([])
 })

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { formatWritten, parseConfigText } from '../../../core/config/syntax.ts'
+import { formatWritten, parseConfigText } from '../../../../core/node/config/syntax.ts'
 
 function pairs(text: string): [string, string][] {
   const { assignments, problems } = parseConfigText(text, 'warren.conf')
@@ -30,6 +30,27 @@ describe('the syntax of rabbitmq.conf', () => {
       ['default_pass', 'a # b '],
       ['cluster_name', ''],
     ])
+  })
+
+  test('takes a comment that follows a value without a blank, if it begins with one', () => {
+    expect(pairs('heartbeat = 30# seconds')).toEqual([['heartbeat', '30']])
+  })
+
+  test('takes triple quotes on the lines of the value too', () => {
+    expect(pairs("a = '''it's''' # one line\nb = '''x\ny'''\nc = 1")).toEqual([
+      ['a', "it's"],
+      ['b', 'x\ny'],
+      ['c', '1'],
+    ])
+  })
+
+  test('refuses other encodings than UTF-8, except in comments', () => {
+    const read = (text: string, encoding: BufferEncoding): readonly string[] =>
+      parseConfigText(Buffer.from(text, encoding).toString(), 'a').problems
+    expect(read('# Köln\ndefault_pass = Köln', 'latin1')).toEqual([
+      'a:2: default_pass: cannot be read: save the file as UTF-8',
+    ])
+    expect(read('heartbeat = 1', 'utf16le')).toEqual(['a: cannot be read: save the file as UTF-8'])
   })
 
   test('keeps further equals signs in the value', () => {

@@ -4,8 +4,8 @@ import { Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { waitingBytesMax } from '../../../core/supervisor/line-queue.ts'
-import { LogOutput } from '../../../core/supervisor/log-output.ts'
+import { waitingBytesMax } from '../../../../core/node/logging/line-queue.ts'
+import { LogOutput } from '../../../../core/node/logging/log-output.ts'
 
 test.skipIf(process.platform === 'win32')(
   'lines wait for a slow reader up to a limit, stay whole and in order, and the rest is counted',

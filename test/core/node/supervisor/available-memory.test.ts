@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { cgroupLimitBytes } from '../../../core/supervisor/cgroup-limit.ts'
-import { startWarren } from '../../support/broker.ts'
-import { HttpApi } from '../../support/http-api.ts'
+import { cgroupLimitBytes } from '../../../../core/node/config/cgroup-limit.ts'
+import { startWarren } from '../../../support/broker.ts'
+import { HttpApi } from '../../../support/http-api.ts'
 
 test.each([
   [

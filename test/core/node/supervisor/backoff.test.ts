@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Backoff } from '../../../core/supervisor/backoff.ts'
+import { Backoff } from '../../../../core/node/supervisor/backoff.ts'
 
 test('each crash in a row doubles the delay up to 10 s', () => {
   const backoff = new Backoff(0)

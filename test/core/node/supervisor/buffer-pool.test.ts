@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { startWarren } from '../../support/broker.ts'
+import { startWarren } from '../../../support/broker.ts'
 
 test('the thread that serves connections has a small pool of buffers', async () => {
   const execArgv = ['--require', `${import.meta.dirname}/fixtures/print-pool-size.cjs`]

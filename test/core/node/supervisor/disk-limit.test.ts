@@ -1,9 +1,9 @@
 import { statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, test, vi } from 'vitest'
-import { loadConfig } from '../../../core/config/load.ts'
-import { chooseDiskLimit, safeDiskLimit } from '../../../core/supervisor/disk-limit.ts'
-import type { Log } from '../../../shared/log.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import { chooseDiskLimit, safeDiskLimit } from '../../../../core/node/supervisor/disk-limit.ts'
+import type { Log } from '../../../../shared/log.ts'
 
 const cluster = ['cluster.nodes=a,b,c', 'cluster.node=a', `cluster.secret=${'s3cr'.repeat(10)}`]
 

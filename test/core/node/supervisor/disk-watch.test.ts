@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
-import { loadConfig } from '../../../core/config/load.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
 import {
   DiskShortage,
   DiskWatch,
   diskLimitBytes,
   diskShortage,
   needsSmallLogs,
-} from '../../../core/supervisor/disk-watch.ts'
+} from '../../../../core/node/supervisor/disk-watch.ts'
 
 function limit(...set: readonly string[]): number {
   return diskLimitBytes(loadConfig({ env: {}, set }).config, 1000)

@@ -1,7 +1,11 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { expect, onTestFinished, test } from 'vitest'
-import { dropEarlyThread, offerEarlyThread, startThread } from '../../../core/supervisor/thread.ts'
+import {
+  dropEarlyThread,
+  offerEarlyThread,
+  startThread,
+} from '../../../../core/node/supervisor/thread.ts'
 
 const code = `import { parentPort, workerData } from 'node:worker_threads'
 if (workerData) parentPort.postMessage('new: ' + workerData)

@@ -1,10 +1,14 @@
 import { describe, expect, test } from 'vitest'
-import { loadConfig } from '../../../core/config/load.ts'
-import type { GatewayPlan } from '../../../core/supervisor/gateway-plan.ts'
-import { describeShardThreads, planGateways } from '../../../core/supervisor/gateway-plan.ts'
-import { amqpOnly } from '../../support/listeners.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import type { GatewayPlan } from '../../../../core/node/supervisor/gateway-plan.ts'
+import {
+  describeShardThreads,
+  planGateways,
+} from '../../../../core/node/supervisor/gateway-plan.ts'
+import { amqpOnly } from '../../../support/listeners.ts'
 
 const together = [
+  'gateways.amqp.workers=1',
   'shard_thread=own',
   ...['mqtt', 'stomp', 'stream'].map((name) => `gateways.${name}.workers=0`),
 ]

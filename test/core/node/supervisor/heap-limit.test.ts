@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { loadConfig } from '../../../core/config/load.ts'
-import { heapLimits } from '../../../core/supervisor/memory-plan.ts'
-import { startWarren } from '../../support/broker.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import { heapLimits } from '../../../../core/node/supervisor/memory-plan.ts'
+import { startWarren } from '../../../support/broker.ts'
 
 const printer = ['--require', `${import.meta.dirname}/fixtures/print-heap-limit.cjs`]
 const container = ['--import', 'data:text/javascript,process.constrainedMemory = () => 2 ** 30']

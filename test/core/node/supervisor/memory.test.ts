@@ -1,12 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { loadConfig } from '../../../core/config/load.ts'
-import {
-  arenaBytes,
-  highWatermarkBytes,
-  reserveArena,
-} from '../../../core/supervisor/memory-plan.ts'
-import { MemoryWatch } from '../../../core/supervisor/memory-watch.ts'
-import { createArena, slabBytes } from '../../../shared/bus/arena.ts'
+import { highWatermarkBytes } from '../../../../core/node/config/available-memory.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import { arenaBytes, reserveArena } from '../../../../core/node/supervisor/memory-plan.ts'
+import { MemoryWatch } from '../../../../core/node/supervisor/memory-watch.ts'
+import { createArena, slabBytes } from '../../../../shared/bus/arena.ts'
 
 const gib = 2 ** 30
 

@@ -1,10 +1,10 @@
-import { afterEach, describe, expect, test } from 'vitest'
-import { loadConfig } from '../../../core/config/load.ts'
-import { Supervisor, shardCrashExitCode } from '../../../core/supervisor/supervisor.ts'
-import { createArena } from '../../../shared/bus/arena.ts'
-import { createLog } from '../../../shared/log.ts'
-import { amqpOnly } from '../../support/listeners.ts'
-import { eventually } from '../../support/wait.ts'
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import { Supervisor, shardCrashExitCode } from '../../../../core/node/supervisor/supervisor.ts'
+import { createArena } from '../../../../shared/bus/arena.ts'
+import { createLog } from '../../../../shared/log.ts'
+import { amqpOnly } from '../../../support/listeners.ts'
+import { eventually } from '../../../support/wait.ts'
 
 interface Run {
   readonly supervisor: Supervisor
@@ -135,9 +135,18 @@ describe('the supervisor', () => {
     const { supervisor, exits, ready } = run('gateway hangs')
     await eventually('it is ready', ready)
     const since = performance.now()
+    let passedMs = 0
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => since + passedMs)
+    onTestFinished(() => clock.mockRestore())
     supervisor.stop('SIGTERM')
-    await eventually('it exits', () => exits.length > 0)
-    expect(performance.now() - since).toBeLessThan(5000)
+    await eventually('it waits', () => clock.mock.calls.length > 10)
+    expect(exits).toEqual([])
+    passedMs = 3000
+    await eventually('it exits', () => {
+      // The clock stops before 5 s, so a stop that waits for longer never ends.
+      passedMs = Math.min(passedMs + 25, 4999)
+      return exits.length > 0
+    })
     expect(exits).toEqual([{ code: 0, text: undefined }])
   })
 })

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { EntryFlag } from '../../../shared/bus/wire.ts'
-import { placeQueue } from '../../../shared/placement.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+import { EntryFlag } from '../../../../shared/bus/wire.ts'
+import { placeQueue } from '../../../../shared/placement.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 const queue = ['a', 'b', 'c', 'd', 'e', 'f'].find(
   (name) => placeQueue('/', name, 3) === 2,

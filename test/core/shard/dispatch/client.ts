@@ -1,15 +1,15 @@
 // A simulated node with one client, which puts queues and exchanges on the shards that a test names.
 
 import { expect } from 'vitest'
-import type { MetadataStore } from '../../../core/store/metadata/metadata-store.ts'
-import { NoMetadata } from '../../../core/store/metadata/metadata-store.ts'
-import type { OpOf } from '../../../shared/bus/control.ts'
-import { EntryFlag } from '../../../shared/bus/wire.ts'
-import { encodeProperties } from '../../../shared/message/properties.ts'
-import type { FieldTable } from '../../../shared/message/value.ts'
-import { placeQueue } from '../../../shared/placement.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+import type { MetadataStore } from '../../../../core/store/metadata/metadata-store.ts'
+import { NoMetadata } from '../../../../core/store/metadata/metadata-store.ts'
+import type { OpOf } from '../../../../shared/bus/control.ts'
+import { EntryFlag } from '../../../../shared/bus/wire.ts'
+import { encodeProperties } from '../../../../shared/message/properties.ts'
+import type { FieldTable } from '../../../../shared/message/value.ts'
+import { placeQueue } from '../../../../shared/placement.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 type Declaration = 'exchangeDeclare' | 'queueDeclare' | 'exchangeBind' | 'queueBind' | 'queueDelete'
 

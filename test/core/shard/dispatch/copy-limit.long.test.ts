@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
-import type { FieldTable } from '../../../shared/message/value.ts'
-import { longField, textField } from '../../../shared/message/value.ts'
-import type { VhostRecord } from '../../../shared/topology/records.ts'
-import { SimChannel } from '../../support/sim-session.ts'
+import { Alarm, NodeWord } from '../../../../shared/bus/link.ts'
+import type { FieldTable } from '../../../../shared/message/value.ts'
+import { longField, textField } from '../../../../shared/message/value.ts'
+import type { VhostRecord } from '../../../../shared/topology/records.ts'
+import { SimChannel } from '../../../support/sim-session.ts'
 import { Client, deduplicating } from './client.ts'
 
 const delayMs = 50

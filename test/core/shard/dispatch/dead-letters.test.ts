@@ -1,6 +1,7 @@
-import { expect, test } from 'vitest'
-import { slabBytes } from '../../../shared/bus/arena.ts'
-import { textField } from '../../../shared/message/value.ts'
+import { expect, test, vi } from 'vitest'
+import { slabBytes } from '../../../../shared/bus/arena.ts'
+import { EntryFlag } from '../../../../shared/bus/wire.ts'
+import { textField } from '../../../../shared/message/value.ts'
 import { Client, limit } from './client.ts'
 
 test('dead letters for a shard that is behind leave it the memory for their copies', () => {
@@ -49,4 +50,25 @@ test('publishes that wait for a deduplicating exchange hold up no dead letters',
   // The shard of the exchange gets no turn, so it answers nothing.
   for (let i = 0; i < 10; i++) node.turn(0)
   expect(client.count(target)).toBe(1)
+})
+
+test('dead letters ask for a sync once in a while, and publishes each time', () => {
+  const client = new Client(1)
+  const { node } = client
+  const [entry, dead] = [client.exchange(0, 'fanout', []), client.exchange(0, 'fanout', [])]
+  const toDead = ['x-dead-letter-exchange', textField(dead)] as const
+  client.bindQueue(entry, client.queue(0, [...limit(1, 'drop-head'), toDead]))
+  client.bindQueue(dead, client.queue(0))
+  client.channel.mode |= EntryFlag.persistent
+  const { log } = node.shard(0).state
+  const awaited: boolean[] = []
+  vi.spyOn(log, 'enqueue').mockImplementation(() => awaited.push(log.isAwaited) && 0)
+  const publish = (count: number): boolean[] => {
+    for (let i = 0; i < count; i++) client.publish(entry, undefined, 'm')
+    node.settle()
+    return awaited.splice(0)
+  }
+  expect(publish(4)).toEqual([true, true, true, true, true, false, false])
+  node.pass(1000)
+  expect(publish(2)).toEqual([true, true, true, false])
 })

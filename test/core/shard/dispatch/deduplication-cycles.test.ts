@@ -1,12 +1,12 @@
 // Messages with one id enter a random cycle of deduplicating exchanges, while the shards run in a random order.
 
 import { expect, test } from 'vitest'
-import { EntryFlag } from '../../../shared/bus/wire.ts'
-import { encodeProperties } from '../../../shared/message/properties.ts'
-import type { FieldTable } from '../../../shared/message/value.ts'
-import { textField } from '../../../shared/message/value.ts'
-import { Random } from '../../sim/random.ts'
-import { SimChannel } from '../../support/sim-session.ts'
+import { EntryFlag } from '../../../../shared/bus/wire.ts'
+import { encodeProperties } from '../../../../shared/message/properties.ts'
+import type { FieldTable } from '../../../../shared/message/value.ts'
+import { textField } from '../../../../shared/message/value.ts'
+import { Random } from '../../../sim/random.ts'
+import { SimChannel } from '../../../support/sim-session.ts'
 import { Client, limit } from './client.ts'
 
 const shards = 3

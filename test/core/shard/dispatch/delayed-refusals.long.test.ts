@@ -1,8 +1,8 @@
 import { describe, expect, test, vi } from 'vitest'
-import { retryMs } from '../../../core/delay/retry-pace.ts'
-import { EntryFlag } from '../../../shared/bus/wire.ts'
-import type { FieldTable } from '../../../shared/message/value.ts'
-import { longField, textField } from '../../../shared/message/value.ts'
+import { retryMs } from '../../../../core/model/delay/retry-pace.ts'
+import { EntryFlag } from '../../../../shared/bus/wire.ts'
+import type { FieldTable } from '../../../../shared/message/value.ts'
+import { longField, textField } from '../../../../shared/message/value.ts'
 import { Client, limit } from './client.ts'
 
 describe.each([

@@ -1,14 +1,14 @@
 // Messages on their way over exchanges that deduplicate, on whatever shards those are.
 
 import { expect, test, vi } from 'vitest'
-import { retriesPerTurn } from '../../../core/dispatch/dead-letters.ts'
-import { queuesPerPart } from '../../../core/dispatch/destinations.ts'
-import type { PeerLink } from '../../../core/state/peer-link.ts'
-import { EntryFlag, Outcome } from '../../../shared/bus/wire.ts'
-import { encodeProperties } from '../../../shared/message/properties.ts'
-import type { FieldTable } from '../../../shared/message/value.ts'
-import { textField } from '../../../shared/message/value.ts'
-import { SimChannel } from '../../support/sim-session.ts'
+import { retriesPerTurn } from '../../../../core/shard/dispatch/dead-letters.ts'
+import { queuesPerPart } from '../../../../core/shard/dispatch/destinations.ts'
+import type { PeerLink } from '../../../../core/shard/state/peer-link.ts'
+import { EntryFlag, Outcome } from '../../../../shared/bus/wire.ts'
+import { encodeProperties } from '../../../../shared/message/properties.ts'
+import type { FieldTable } from '../../../../shared/message/value.ts'
+import { textField } from '../../../../shared/message/value.ts'
+import { SimChannel } from '../../../support/sim-session.ts'
 import { Client, deduplicating, limit } from './client.ts'
 
 // An answer that waits for another must not hold up those that this one waits for.

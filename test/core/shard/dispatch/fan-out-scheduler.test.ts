@@ -1,11 +1,11 @@
 // Messages to many queues, through real rings: what one turn does, and what keeps its order.
 
 import { describe, expect, test } from 'vitest'
-import { backlogMax, copiesPerTurn } from '../../../core/dispatch/fan-out-scheduler.ts'
-import { copiesPerDrain } from '../../../core/shard/shard.ts'
-import { EntryFlag } from '../../../shared/bus/wire.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+import { backlogMax, copiesPerTurn } from '../../../../core/shard/dispatch/fan-out-scheduler.ts'
+import { copiesPerDrain } from '../../../../core/shard/shard.ts'
+import { EntryFlag } from '../../../../shared/bus/wire.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 const wideRoute = 100
 const burst = backlogMax * 3

@@ -6,17 +6,17 @@ import {
   queuesPerStep,
   steppedBodyMax,
   steppedRouteMin,
-} from '../../../core/dispatch/fan-out-steps.ts'
-import type { RemoteTarget } from '../../../core/state/destinations.ts'
-import { newDestinations } from '../../../core/state/destinations.ts'
-import { createShardCounters } from '../../../core/state/shard-counters.ts'
-import { EntryFlag } from '../../../shared/bus/wire.ts'
-import { encodeProperties } from '../../../shared/message/properties.ts'
-import type { FieldTable } from '../../../shared/message/value.ts'
-import { ExchangeColumn } from '../../../shared/statistics/columns.ts'
-import { CounterReader } from '../../../shared/statistics/counter-table.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+} from '../../../../core/shard/dispatch/fan-out-steps.ts'
+import type { RemoteTarget } from '../../../../core/shard/state/destinations.ts'
+import { newDestinations } from '../../../../core/shard/state/destinations.ts'
+import { createShardCounters } from '../../../../core/shard/state/shard-counters.ts'
+import { EntryFlag } from '../../../../shared/bus/wire.ts'
+import { encodeProperties } from '../../../../shared/message/properties.ts'
+import type { FieldTable } from '../../../../shared/message/value.ts'
+import { ExchangeColumn } from '../../../../shared/statistics/columns.ts'
+import { CounterReader } from '../../../../shared/statistics/counter-table.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 const width = steppedRouteMin + 100
 const wanted: FieldTable = [['kind', { type: 'S', value: 'wanted' }]]

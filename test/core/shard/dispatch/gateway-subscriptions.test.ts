@@ -1,11 +1,11 @@
 // A gateway's subscription gets each message once, whatever number of its filters match.
 
 import { describe, expect, test } from 'vitest'
-import { unwrittenBytesMax, writtenWithinMs } from '../../../core/dispatch/broadcasts.ts'
-import { readEntry } from '../../support/sim-entry.ts'
-import type { SimGateway } from '../../support/sim-node.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+import { unwrittenBytesMax, writtenWithinMs } from '../../../../core/shard/dispatch/broadcasts.ts'
+import { readEntry } from '../../../support/sim-entry.ts'
+import type { SimGateway } from '../../../support/sim-node.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 interface Rig {
   readonly node: SimNode

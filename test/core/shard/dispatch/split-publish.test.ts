@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest'
-import { partsOf, queuesPerPart } from '../../../core/dispatch/destinations.ts'
-import type { Dispatcher } from '../../../core/dispatch/dispatch.ts'
-import { SplitPublish } from '../../../core/dispatch/split-publish.ts'
-import { newDestinations } from '../../../core/state/destinations.ts'
-import type { PublishRoute } from '../../../core/state/route-cache.ts'
+import { partsOf, queuesPerPart } from '../../../../core/shard/dispatch/destinations.ts'
+import type { Dispatcher } from '../../../../core/shard/dispatch/dispatch.ts'
+import { SplitPublish } from '../../../../core/shard/dispatch/split-publish.ts'
+import { newDestinations } from '../../../../core/shard/state/destinations.ts'
+import type { PublishRoute } from '../../../../core/shard/state/route-cache.ts'
 
 test('each queue gets a split message once, and the publisher hears of it after the last answer', () => {
   const ids = Array.from({ length: queuesPerPart * 2 + 1 }, (_, id) => id)

@@ -1,7 +1,7 @@
 // A shard that is not whole yet, or whose consumers are away, does nothing by itself that could lose a message.
 
 import { describe, expect, test, vi } from 'vitest'
-import { longField, textField } from '../../../shared/message/value.ts'
+import { longField, textField } from '../../../../shared/message/value.ts'
 import { Client } from './client.ts'
 
 /** Begins such a time on a shard, and returns what ends it. */

@@ -1,10 +1,10 @@
 // Operators' commands, given to the registry's shard as a gateway gives them.
 
 import { describe, expect, test } from 'vitest'
-import type { CommandAnswer, CommandName, CommandOf } from '../../../shared/bus/commands.ts'
-import { placeQueue } from '../../../shared/placement.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimConnection } from '../../support/sim-session.ts'
+import type { CommandAnswer, CommandName, CommandOf } from '../../../../shared/bus/commands.ts'
+import { placeQueue } from '../../../../shared/placement.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimConnection } from '../../../support/sim-session.ts'
 
 class Operator {
   readonly node: SimNode

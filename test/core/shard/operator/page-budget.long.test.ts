@@ -1,9 +1,9 @@
 // Looking at messages with large headers, in memory and on disk.
 
 import { expect, onTestFinished, test } from 'vitest'
-import { runWarren, startNode } from '../../support/broker.ts'
-import { HttpApi } from '../../support/http-api.ts'
-import { eventually } from '../../support/wait.ts'
+import { runWarren, startNode } from '../../../support/broker.ts'
+import { HttpApi } from '../../../support/http-api.ts'
+import { eventually } from '../../../support/wait.ts'
 
 test('the tail and a page of peek end early, and `warren peek` shows all', async () => {
   const broker = await startNode({

@@ -1,16 +1,19 @@
 // What is decided, on disk, applied on every shard and answered: in this order.
 
 import { describe, expect, test } from 'vitest'
-import type { Declarations } from '../../../core/registry/declarations.ts'
-import { declareIfMissing, deleteIfThere } from '../../../core/topology/operator-declarations.ts'
-import type { Actor, RegistryOp } from '../../../core/topology/registry-op.ts'
-import type { Answered } from '../../../shared/bus/answered.ts'
-import type { DeclarationProgress } from '../../../shared/bus/commands.ts'
-import { pack } from '../../../shared/bus/control.ts'
-import type { Declaration } from '../../../shared/definitions/declared-topology.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { describeDurable, StoredRows } from '../store/stored-rows.ts'
-import { exchangeDeclare, guest, queueDeclare } from '../topology/fixture.ts'
+import {
+  declareIfMissing,
+  deleteIfThere,
+} from '../../../../core/model/topology/operator-declarations.ts'
+import type { Actor, RegistryOp } from '../../../../core/model/topology/registry-op.ts'
+import type { Declarations } from '../../../../core/shard/registry/declarations.ts'
+import type { Answered } from '../../../../shared/bus/answered.ts'
+import type { DeclarationProgress } from '../../../../shared/bus/commands.ts'
+import { pack } from '../../../../shared/bus/control.ts'
+import type { Declaration } from '../../../../shared/definitions/declared-topology.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { exchangeDeclare, guest, queueDeclare } from '../../model/topology/fixture.ts'
+import { describeDurable, StoredRows } from '../../store/stored-rows.ts'
 
 class Bench {
   readonly disk: StoredRows = new StoredRows()

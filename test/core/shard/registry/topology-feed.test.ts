@@ -2,14 +2,14 @@
 
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { TopologyFeed } from '../../../core/registry/topology-feed.ts'
-import type { RegistryOp } from '../../../core/topology/registry-op.ts'
-import type { ShardEvent } from '../../../shared/bus/control.ts'
-import type { Topology } from '../../../shared/topology/topology.ts'
-import { changesThatMake } from '../../../shared/topology/topology-copy.ts'
-import { TopologyMirror } from '../../../shared/topology/topology-mirror.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimConnection } from '../../support/sim-session.ts'
+import type { RegistryOp } from '../../../../core/model/topology/registry-op.ts'
+import { TopologyFeed } from '../../../../core/shard/registry/topology-feed.ts'
+import type { ShardEvent } from '../../../../shared/bus/control.ts'
+import type { Topology } from '../../../../shared/topology/topology.ts'
+import { changesThatMake } from '../../../../shared/topology/topology-copy.ts'
+import { TopologyMirror } from '../../../../shared/topology/topology-mirror.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimConnection } from '../../../support/sim-session.ts'
 
 const names = ['a', 'b', 'c']
 const all = { configure: '.*', write: '.*', read: '.*' }

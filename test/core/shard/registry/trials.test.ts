@@ -1,10 +1,10 @@
 // Commands that are tried on a copy of the topology.
 
 import { expect, test } from 'vitest'
-import { Trials } from '../../../core/registry/trials.ts'
-import { deleteIfThere } from '../../../core/topology/operator-declarations.ts'
-import { pack } from '../../../shared/bus/control.ts'
-import { newNode } from '../topology/fixture.ts'
+import { deleteIfThere } from '../../../../core/model/topology/operator-declarations.ts'
+import { Trials } from '../../../../core/shard/registry/trials.ts'
+import { pack } from '../../../../shared/bus/control.ts'
+import { newNode } from '../../model/topology/fixture.ts'
 
 const flags = { durable: true, autoDelete: false, arguments: [] }
 const declare = (queue: string) =>

@@ -1,9 +1,9 @@
 import { vi } from 'vitest'
-import type { PeerLink } from '../../../core/state/peer-link.ts'
-import type { PeerOp } from '../../../core/state/shard-requests.ts'
-import { pack, unpack } from '../../../shared/bus/control.ts'
-import { Record } from '../../../shared/bus/wire.ts'
-import type { SimNode } from '../../support/sim-node.ts'
+import type { PeerLink } from '../../../../core/shard/state/peer-link.ts'
+import type { PeerOp } from '../../../../core/shard/state/shard-requests.ts'
+import { pack, unpack } from '../../../../shared/bus/control.ts'
+import { Record } from '../../../../shared/bus/wire.ts'
+import type { SimNode } from '../../../support/sim-node.ts'
 
 /** Gives shard 0 or 1 a request as the link to the other one does in a cluster, and returns the reply. */
 export function askShard(node: SimNode, shard: number, op: PeerOp): PeerOp {

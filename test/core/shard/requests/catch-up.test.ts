@@ -1,8 +1,8 @@
 // A new leader of another group has preloaded a topology that may differ from the registry's.
 
 import { expect, test } from 'vitest'
-import { changesThatMake } from '../../../shared/topology/topology-copy.ts'
-import { SimNode } from '../../support/sim-node.ts'
+import { changesThatMake } from '../../../../shared/topology/topology-copy.ts'
+import { SimNode } from '../../../support/sim-node.ts'
 import { Client } from '../dispatch/client.ts'
 import { askShard } from './ask-shard.ts'
 

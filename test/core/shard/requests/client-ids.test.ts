@@ -1,9 +1,9 @@
 // One connection of a vhost at a time goes by a name.
 
 import { expect, test } from 'vitest'
-import type { SimGateway } from '../../support/sim-node.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimConnection } from '../../support/sim-session.ts'
+import type { SimGateway } from '../../../support/sim-node.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimConnection } from '../../../support/sim-session.ts'
 
 function connect(node: SimNode, gateway: SimGateway): SimConnection {
   const connection = new SimConnection(gateway.port, `connection ${Math.random()}`)

@@ -1,9 +1,9 @@
 // A gateway that watches hears what clients of the others open and close.
 
 import { expect, test } from 'vitest'
-import type { ClientChange } from '../../../shared/bus/client-change.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimConnection } from '../../support/sim-session.ts'
+import type { ClientChange } from '../../../../shared/bus/client-change.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimConnection } from '../../../support/sim-session.ts'
 
 test('each change is told once, whatever the number of shards, and only while somebody watches', () => {
   const node = new SimNode({ shards: 3 })

@@ -1,12 +1,12 @@
 // What happens to a queue between the check of `if-empty` or `if-unused` and its deletion.
 
 import { describe, expect, test, vi } from 'vitest'
-import type { PeerLink } from '../../../core/state/peer-link.ts'
-import type { PeerOp } from '../../../core/state/shard-requests.ts'
-import { textField } from '../../../shared/message/value.ts'
+import type { PeerLink } from '../../../../core/shard/state/peer-link.ts'
+import type { PeerOp } from '../../../../core/shard/state/shard-requests.ts'
+import { textField } from '../../../../shared/message/value.ts'
+import { queueDeclare } from '../../model/topology/fixture.ts'
+import { StoredRows } from '../../store/stored-rows.ts'
 import { Client } from '../dispatch/client.ts'
-import { StoredRows } from '../store/stored-rows.ts'
-import { queueDeclare } from '../topology/fixture.ts'
 import { askShard } from './ask-shard.ts'
 
 /** Has an empty queue, and a disk on which deletions wait. */
@@ -145,11 +145,11 @@ test('a message that another shard has routed to the queue before its deletion i
 
 test('a seal ends with its registry, and is given to a leader that does not have it', () => {
   const bench = new Bench(1)
-  const ofNewRegistry = bench.ask(0, { peer: 'describeTopology' })
+  const ofNewRegistry = bench.ask(0, { peer: 'describeTopology', queueDigests: [] })
   bench.delete({ ifEmpty: true })
   bench.ask(1, ofNewRegistry)
   expect(bench.publish()).toBe(true)
-  bench.ask(1, bench.ask(0, { peer: 'describeTopology' }))
+  bench.ask(1, bench.ask(0, { peer: 'describeTopology', queueDigests: [] }))
   expect(bench.publish()).toBe(false)
 })
 
@@ -167,7 +167,7 @@ describe('a deletion that waits for a takeover', () => {
     const bench = new Bench(1)
     const endTakeover = bench.beginTakeover()
     bench.delete({ ifEmpty: true })
-    bench.ask(1, bench.ask(0, { peer: 'describeTopology' }))
+    bench.ask(1, bench.ask(0, { peer: 'describeTopology', queueDigests: [] }))
     endTakeover()
     expect(bench.publish()).toBe(true)
   })

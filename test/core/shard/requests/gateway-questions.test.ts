@@ -1,8 +1,8 @@
 // A question of one gateway to all others is answered once, whoever dies meanwhile.
 
 import { expect, it } from 'vitest'
-import { GatewayQuestions } from '../../../core/requests/gateway-questions.ts'
-import type { GatewayEnd } from '../../../core/state/connections.ts'
+import { GatewayQuestions } from '../../../../core/shard/requests/gateway-questions.ts'
+import type { GatewayEnd } from '../../../../core/shard/state/connections.ts'
 
 type State = ConstructorParameters<typeof GatewayQuestions>[0]
 

@@ -1,11 +1,11 @@
 // With several leaders, one shard can be in a takeover while clients go on with the others.
 
 import { expect, test } from 'vitest'
-import type { OpOf } from '../../../shared/bus/control.ts'
-import type { RequestName } from '../../../shared/bus/replies.ts'
-import { placeQueue } from '../../../shared/placement.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+import type { OpOf } from '../../../../shared/bus/control.ts'
+import type { RequestName } from '../../../../shared/bus/replies.ts'
+import { placeQueue } from '../../../../shared/placement.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 /** Its name puts it on shard 1. */
 const queue = [...'abcdefgh'].find((name) => placeQueue('/', name, 2) === 1) as string

@@ -1,11 +1,11 @@
 // A new leader leaves unsettled deliveries with the consumers that have them. The store's model does that with real files.
 
 import { expect, test, vi } from 'vitest'
-import type { MessageQueue } from '../../../core/queue/message-queue.ts'
-import { Outcome } from '../../../shared/bus/wire.ts'
-import type { FieldTable } from '../../../shared/message/value.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+import type { MessageQueue } from '../../../../core/model/queue/message-queue.ts'
+import { Outcome } from '../../../../shared/bus/wire.ts'
+import type { FieldTable } from '../../../../shared/message/value.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 const singleActive: FieldTable = [['x-single-active-consumer', { type: 't', value: true }]]
 
@@ -120,7 +120,7 @@ test('the single active consumer stays the active one, also while its node moves
 
 test('a takeover does not wait for messages that find no memory', () => {
   const { resume, queue, arena } = newLeader()
-  vi.spyOn(queue.messages, 'recall').mockReturnValue(false)
+  vi.spyOn(queue.messages.lowest, 'returnUpTo').mockReturnValue(false)
   const first = resume([0], { prefetch: 1 })
   expect(first.lost).toEqual([])
   vi.spyOn(arena, 'used').mockReturnValue(arena.slabCount - 1)

@@ -1,9 +1,9 @@
 // What a connection sends about a queue or a vhost that has been deleted meanwhile.
 
 import { expect, test, vi } from 'vitest'
-import { SimNode } from '../../support/sim-node.ts'
-import type { SimDelivery } from '../../support/sim-session.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import type { SimDelivery } from '../../../support/sim-session.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 function connect() {
   const node = new SimNode({ shards: 1 })

@@ -1,9 +1,9 @@
 // The registry hears of a revoked permission before any gateway, so it has the last word on retained messages.
 
 import { expect, test } from 'vitest'
-import type { OpOf } from '../../../shared/bus/control.ts'
-import { MqttRig } from '../../gateways/mqtt/session/session-rig.ts'
-import { SimNode } from '../../support/sim-node.ts'
+import type { OpOf } from '../../../../shared/bus/control.ts'
+import { MqttRig } from '../../../gateways/mqtt/session/session-rig.ts'
+import { SimNode } from '../../../support/sim-node.ts'
 
 test.each([
   ['.*', 1],

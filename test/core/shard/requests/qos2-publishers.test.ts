@@ -1,10 +1,10 @@
 // A shard learns that messages of QoS 2 were lost with the link to another leader.
 
 import { expect, test } from 'vitest'
-import { closeQos2Publishers } from '../../../core/requests/connection-requests.ts'
-import { EntryFlag } from '../../../shared/bus/wire.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+import { closeQos2Publishers } from '../../../../core/shard/requests/connection-requests.ts'
+import { EntryFlag } from '../../../../shared/bus/wire.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 test('only a channel that waits for such a message fails, and nothing more of it is routed', () => {
   const node = new SimNode({ shards: 2 })

@@ -1,20 +1,24 @@
 // Direct reply-to: whoever has the name may send, nobody else, and only while the channel is there.
 
 import { describe, expect, test } from 'vitest'
-import { MemoryLog } from '../../../core/log/log.ts'
-import { MessageTable } from '../../../core/message/message-table.ts'
-import { Latencies } from '../../../core/queue/latencies.ts'
-import type { MessageQueue } from '../../../core/queue/message-queue.ts'
-import { isReplyName, ReplyQueues, replyTarget } from '../../../core/requests/reply-queues.ts'
-import type { ShardChannel } from '../../../core/state/connections.ts'
-import { replyIdMin } from '../../../core/state/queue-table.ts'
-import { ShardClock } from '../../../core/time/clock.ts'
-import { TimerWheel } from '../../../core/time/timer-wheel.ts'
-import { Arena, createArena } from '../../../shared/bus/arena.ts'
-import { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
-import { placeQueue } from '../../../shared/placement.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+import { MemoryLog } from '../../../../core/model/log/log.ts'
+import { MessageTable } from '../../../../core/model/message/message-table.ts'
+import { Latencies } from '../../../../core/model/queue/latencies.ts'
+import type { MessageQueue } from '../../../../core/model/queue/message-queue.ts'
+import { ShardClock } from '../../../../core/model/time/clock.ts'
+import { TimerWheel } from '../../../../core/model/time/timer-wheel.ts'
+import {
+  isReplyName,
+  ReplyQueues,
+  replyTarget,
+} from '../../../../core/shard/requests/reply-queues.ts'
+import type { ShardChannel } from '../../../../core/shard/state/connections.ts'
+import { replyIdMin } from '../../../../core/shard/state/queue-table.ts'
+import { Arena, createArena } from '../../../../shared/bus/arena.ts'
+import { SlabReclaimer } from '../../../../shared/bus/slab-reclaimer.ts'
+import { placeQueue } from '../../../../shared/placement.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 const prefix = 'amq.rabbitmq.reply-to.'
 

@@ -1,13 +1,13 @@
 // Control ops through real rings: what waits for room, what ends with its channel, who is told.
 
 import { describe, expect, test } from 'vitest'
-import type { OpOf } from '../../../shared/bus/control.ts'
-import type { Answer, RequestName } from '../../../shared/bus/replies.ts'
-import { EntryFlag, Outcome } from '../../../shared/bus/wire.ts'
-import { placeQueue } from '../../../shared/placement.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import type { SimDelivery } from '../../support/sim-session.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+import type { OpOf } from '../../../../shared/bus/control.ts'
+import type { Answer, RequestName } from '../../../../shared/bus/replies.ts'
+import { EntryFlag, Outcome } from '../../../../shared/bus/wire.ts'
+import { placeQueue } from '../../../../shared/placement.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import type { SimDelivery } from '../../../support/sim-session.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 const plainQueue = { passive: false, durable: false, exclusive: false, autoDelete: false }
 

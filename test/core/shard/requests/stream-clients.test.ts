@@ -1,8 +1,8 @@
 // A node of a cluster repeats unanswered requests to each new leader, so none may stay without an answer.
 
 import { expect, test, vi } from 'vitest'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimConnection } from '../../support/sim-session.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimConnection } from '../../../support/sim-session.ts'
 
 const connection = 7
 const group = { name: '', singleActive: false, superStream: '' }

@@ -1,10 +1,10 @@
 // The single active consumer of a stream keeps its turn when a cluster gets a new leader.
 
 import { expect, test } from 'vitest'
-import { requestsToCreate } from '../../../gateways/bus/stream-declarations.ts'
-import type { OpOf } from '../../../shared/bus/control.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimConnection } from '../../support/sim-session.ts'
+import { requestsToCreate } from '../../../../gateways/bus/stream-declarations.ts'
+import type { OpOf } from '../../../../shared/bus/control.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimConnection } from '../../../support/sim-session.ts'
 
 /** A shard that expects so many gateways, each with a consumer of the third partition of a super stream. */
 function newLeader(gateways: number) {

@@ -1,9 +1,9 @@
 // The shards of a new leader wait for the gateways of all nodes, and then delete what belongs to none of them.
 
 import { expect, test, vi } from 'vitest'
-import type { SimGateway } from '../../support/sim-node.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+import type { SimGateway } from '../../../support/sim-node.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 const waitMs = 1500
 

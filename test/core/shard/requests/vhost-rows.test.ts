@@ -1,10 +1,10 @@
 // The rows of the key-value store that belong to deleted vhosts.
 
 import { expect, test } from 'vitest'
-import { MemoryMetadata } from '../../../core/embedded/storage/memory-metadata.ts'
-import { tableKey } from '../../../core/store/metadata/key-value-key.ts'
-import { RowBatch } from '../../../core/store/metadata/row-batch.ts'
-import { SimNode } from '../../support/sim-node.ts'
+import { MemoryMetadata } from '../../../../core/embedded/storage/memory-metadata.ts'
+import { tableKey } from '../../../../core/store/metadata/key-value-key.ts'
+import { RowBatch } from '../../../../core/store/metadata/row-batch.ts'
+import { SimNode } from '../../../support/sim-node.ts'
 
 test('a deleted vhost takes its rows along, and those that an earlier deletion has left', () => {
   const metadata = new MemoryMetadata()

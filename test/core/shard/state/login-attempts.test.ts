@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { LoginAttempts } from '../../../core/state/login-attempts.ts'
+import { LoginAttempts } from '../../../../core/shard/state/login-attempts.ts'
 
 test('attempts from very many sources are all counted, and the latest sources are kept', () => {
   const attempts = new LoginAttempts()

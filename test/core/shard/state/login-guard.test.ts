@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { loadConfig } from '../../../core/config/load.ts'
-import { LoginGuard } from '../../../core/state/login-guard.ts'
-import { loginRefused } from '../../../core/topology/logins.ts'
-import { withVariables } from '../../support/directory.ts'
+import { loginRefused } from '../../../../core/model/topology/logins.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import { LoginGuard } from '../../../../core/shard/state/login-guard.ts'
+import { withVariables } from '../../../support/directory.ts'
 
 const withTokens = [
   'auth_backends.1=oauth2',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { createRateMemory, PublishRates } from '../../../core/state/publish-rates.ts'
+import { createRateMemory, PublishRates } from '../../../../core/shard/state/publish-rates.ts'
 
 test('after more queues than there are slots, new limits still leave a busy one alone', () => {
   const rates = new PublishRates(createRateMemory())

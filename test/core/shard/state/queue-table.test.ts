@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import type { FieldTable } from '../../../shared/message/value.ts'
-import { SimNode } from '../../support/sim-node.ts'
-import { SimChannel, SimConnection } from '../../support/sim-session.ts'
+import type { FieldTable } from '../../../../shared/message/value.ts'
+import { SimNode } from '../../../support/sim-node.ts'
+import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
 function declaration({ slot }: SimConnection, queue: string, args: FieldTable) {
   const flags = { passive: false, durable: true, exclusive: false, autoDelete: false }

@@ -1,9 +1,9 @@
 // The route cache: exact by scope and bytes, valid for one version of the topology, never full.
 
 import { describe, expect, test } from 'vitest'
-import type { Destinations } from '../../../core/state/destinations.ts'
-import { newDestinations } from '../../../core/state/destinations.ts'
-import { cachedTargetsMax, RouteCache } from '../../../core/state/route-cache.ts'
+import type { Destinations } from '../../../../core/shard/state/destinations.ts'
+import { newDestinations } from '../../../../core/shard/state/destinations.ts'
+import { cachedTargetsMax, RouteCache } from '../../../../core/shard/state/route-cache.ts'
 
 const version = 7
 

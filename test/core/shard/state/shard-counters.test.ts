@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import type { Queue } from '../../../core/queue/queue.ts'
-import { QueueCounts } from '../../../core/queue/queue-counts.ts'
-import { createShardCounters, ShardCounters } from '../../../core/state/shard-counters.ts'
-import { ExchangeColumn, QueueColumn } from '../../../shared/statistics/columns.ts'
-import { CounterReader } from '../../../shared/statistics/counter-table.ts'
-import { queueKinds } from '../../../shared/statistics/queue-kinds.ts'
-import { plainSettings } from '../../../shared/topology/effective-settings.ts'
+import type { Queue } from '../../../../core/model/queue/queue.ts'
+import { QueueCounts } from '../../../../core/model/queue/queue-counts.ts'
+import { createShardCounters, ShardCounters } from '../../../../core/shard/state/shard-counters.ts'
+import { ExchangeColumn, QueueColumn } from '../../../../shared/statistics/columns.ts'
+import { CounterReader } from '../../../../shared/statistics/counter-table.ts'
+import { queueKinds } from '../../../../shared/statistics/queue-kinds.ts'
+import { plainSettings } from '../../../../shared/topology/effective-settings.ts'
 
 function queueWith(ready: number): Queue & { settings: Queue['settings'] } {
   const queue: Partial<Queue> = {
@@ -16,6 +16,7 @@ function queueWith(ready: number): Queue & { settings: Queue['settings'] } {
     unackedCount: 0,
     unackedBytes: 0,
     readyCount: () => ready,
+    delayedCount: () => 0,
     readyBytes: () => 0,
     oldestArrival: () => 0,
     headTimestamp: () => 0,

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import type { MessageTarget } from '../../../core/queue/queue.ts'
-import { newDestinations } from '../../../core/state/destinations.ts'
-import type { PublishRoute } from '../../../core/state/route-cache.ts'
-import { RouteCounts } from '../../../core/state/shard-counters.ts'
-import { SharedRoutes } from '../../../core/state/shared-routes.ts'
+import type { MessageTarget } from '../../../../core/model/queue/queue.ts'
+import { newDestinations } from '../../../../core/shard/state/destinations.ts'
+import type { PublishRoute } from '../../../../core/shard/state/route-cache.ts'
+import { RouteCounts } from '../../../../core/shard/state/shard-counters.ts'
+import { SharedRoutes } from '../../../../core/shard/state/shared-routes.ts'
 
 function routeTo(ids: number[], exchange = 1, version = 1): PublishRoute {
   const to = { ...newDestinations(), local: ids.map((id) => ({ id }) as MessageTarget) }

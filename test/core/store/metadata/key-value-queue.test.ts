@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import * as fc from 'fast-check'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
-import { RowFile } from '../../../../core/replica/row-file.ts'
+import { RowFile } from '../../../../core/cluster/replica/row-file.ts'
 import { nodeDisk } from '../../../../core/store/files/disk.ts'
 import { collectWrite } from '../../../../core/store/metadata/key-value-changes.ts'
 import { KeyValueQueue } from '../../../../core/store/metadata/key-value-queue.ts'

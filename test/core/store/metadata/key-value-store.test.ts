@@ -99,7 +99,7 @@ describe('rows', () => {
     const { next, rows } = store.scan({ ...op, filter: '#' })
     expect(rows).toEqual([[Buffer.from('a'), Buffer.from('a')]])
     const second = store.scan({ ...op, filter: '#', after: next })
-    expect(second).toMatchObject({ rows: [], isTooLarge: true, largeKey: Buffer.from('bb') })
+    expect(second).toMatchObject({ rows: [], largeKey: Buffer.from('bb') })
     expect(store.scan({ ...op, filter: '#', after: second.next })).toEqual({ rows: [], next: null })
   })
 
@@ -111,7 +111,7 @@ describe('rows', () => {
     // LMDB keeps one buffer for the largest value that it has read.
     store.get({ op: 'keyValueGet', table: 't', keys: [pathKey('a/firmware')], valueBytesMax: 99 })
     const before = process.memoryUsage().arrayBuffers
-    expect(store.scan({ ...op, filter: '#' }).isTooLarge).toBe(true)
+    expect(store.scan({ ...op, filter: '#' }).largeKey).toBeDefined()
     expect(store.scan({ ...op, filter: '+/status' }).rows).toHaveLength(1)
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(10e6)
   })

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { bindingTables } from '../../../../core/routing/binding-tables.ts'
-import { Registry } from '../../../../core/topology/registry.ts'
-import type { RegistryOp } from '../../../../core/topology/registry-op.ts'
+import { bindingTables } from '../../../../core/model/routing/binding-tables.ts'
+import { Registry } from '../../../../core/model/topology/registry.ts'
+import type { RegistryOp } from '../../../../core/model/topology/registry-op.ts'
 import { longField, textField } from '../../../../shared/message/value.ts'
 import { Topology } from '../../../../shared/topology/topology.ts'
-import { exchangeDeclare, guest, queueDeclare } from '../../topology/fixture.ts'
+import { exchangeDeclare, guest, queueDeclare } from '../../model/topology/fixture.ts'
 import { describeDurable, StoredRows } from '../stored-rows.ts'
 
 /** A registry whose decisions are stored one by one. */

@@ -2,20 +2,20 @@
 
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { bindingTables } from '../../../../core/routing/binding-tables.ts'
+import { bindingTables } from '../../../../core/model/routing/binding-tables.ts'
+import type { RegistryOp } from '../../../../core/model/topology/registry-op.ts'
 import type { ChangesPart } from '../../../../core/store/metadata/metadata-mail.ts'
 import { collectNodeRow, collectRows } from '../../../../core/store/metadata/metadata-rows.ts'
 import { PreloadedRows } from '../../../../core/store/metadata/preloaded-rows.ts'
 import { restore } from '../../../../core/store/metadata/restoration.ts'
 import { applyBatches, changedRows, RowBatch } from '../../../../core/store/metadata/row-batch.ts'
-import type { RegistryOp } from '../../../../core/topology/registry-op.ts'
 import { unpack } from '../../../../shared/bus/control.ts'
 import { nodeUser } from '../../../../shared/topology/permissions.ts'
 import { Topology } from '../../../../shared/topology/topology.ts'
 import type { TopologyChange } from '../../../../shared/topology/topology-change.ts'
 import { changesThatMake } from '../../../../shared/topology/topology-copy.ts'
-import { binding, deletion, opsOn } from '../../topology/every-op.ts'
-import { newNode, queueDeclare } from '../../topology/fixture.ts'
+import { binding, deletion, opsOn } from '../../model/topology/every-op.ts'
+import { newNode, queueDeclare } from '../../model/topology/fixture.ts'
 
 class Leader {
   log: Uint8Array[] = []
@@ -110,7 +110,7 @@ test('follows any series of declarations and compactions', async () => {
     { numRuns: 60 },
   )
   // These are all kinds of changes but the one for tracing, which is not stored.
-  expect(seen.size).toBe(22)
+  expect(seen.size).toBe(23)
 })
 
 function withBoundQueue(): [Leader, Standby] {

@@ -4,8 +4,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import type { Log } from '../../../../core/log/log.ts'
-import type { StreamLog, StreamSettings } from '../../../../core/log/stream-log.ts'
+import type { Log } from '../../../../core/model/log/log.ts'
+import type { StreamLog, StreamSettings } from '../../../../core/model/log/stream-log.ts'
 import { nodeDisk } from '../../../../core/store/files/disk.ts'
 import { streamWritersMax } from '../../../../core/store/format/log-wire.ts'
 import {
@@ -17,6 +17,7 @@ import type { StreamEnd } from '../../../../shared/stream/chunk.ts'
 import {
   ChunkHeader,
   chunkHeaderBytes,
+  emptyEnd,
   fileHeaderBytes,
   indexPosition,
 } from '../../../../shared/stream/chunk.ts'
@@ -61,12 +62,15 @@ test('each of thousands of publishers has its own last id', () => {
 /** A stream and its one publisher, whose publishing ids are the offsets. */
 class Stream {
   log!: StreamLog
-  end: StreamEnd = { base: -1, position: 0, next: 0, lastChunk: -1 }
+  end: StreamEnd = emptyEnd()
   sent = 0
   confirmed = 0
   restored: ReadonlyMap<string, unknown> = new Map()
 
   open(log: Log, id: number, settings: StreamSettings): void {
+    // A broker that starts knows nothing, and is told nothing of a stream without files.
+    this.sent = 0
+    this.end = emptyEnd()
     this.log = log.openStream(id, `${id}`, settings, {
       restored: (sequences) => {
         this.restored = sequences

@@ -2,7 +2,7 @@
 
 import { readFileSync, rmSync, truncateSync } from 'node:fs'
 import { afterEach, expect, test, vi } from 'vitest'
-import type { StreamLog } from '../../../../core/log/stream-log.ts'
+import type { StreamLog } from '../../../../core/model/log/stream-log.ts'
 import { nodeDisk } from '../../../../core/store/files/disk.ts'
 import { streamFolder } from '../../../../core/store/files/layout.ts'
 import { indexPath, segmentPath } from '../../../../core/store/streams/stream-files.ts'
@@ -10,7 +10,7 @@ import { inspectSegment, scanStream } from '../../../../core/store/streams/strea
 import { sequencesMax, trackingRecord } from '../../../../core/store/streams/stream-tracking.ts'
 import { StreamWriter } from '../../../../core/store/streams/stream-writer.ts'
 import { chunkHeaderBytes, indexPosition, TrackingType } from '../../../../shared/stream/chunk.ts'
-import { fastDisk } from '../../replica/support.ts'
+import { fastDisk } from '../../cluster/replica/support.ts'
 import { damage, newFolder, removeFolders, StoreBench } from '../store-bench.ts'
 
 afterEach(removeFolders)
@@ -104,7 +104,7 @@ test('large snapshots are rare', () => {
   expect(write({ readers: 10_000 }).end().position).toBeLessThan(1.05 * messages * size)
 })
 
-test('a segment without snapshots, as older builds wrote it, gets one with its next commit', () => {
+test('a segment without snapshots, as release 7094209 wrote it, gets one with its next commit', () => {
   const shard = newFolder()
   const writer = write({ folder: streamFolder(shard, 1), stepMs: 0 })
   expect(lastSnapshotOf(writer.folder)).toBeLessThan(size)

@@ -311,14 +311,9 @@ describe('bytes that are no frames', () => {
     expect(failure(() => decodeAll([header(1, 11, NO_PROPS)], decoder)).code).toBe(501)
   })
 
-  test('names that are not UTF-8 are a 501 with the text of RabbitMQ', () => {
+  test('the names in a publish need not be UTF-8', () => {
     const bad = Uint8Array.of(0x61, 0xff)
-    for (const bytes of [publish(1, bad, 'k'), publish(1, 'e', bad), publish(1, bad, bad)]) {
-      expect(failure(() => decodeAll([bytes])).text).toBe('Malformed UTF-8 in shortstr')
-    }
-    // Half of a character in each name does not make a whole one.
-    const split = publish(1, Uint8Array.of(0xc3), Uint8Array.of(0xa9))
-    expect(failure(() => decodeAll([split])).code).toBe(501)
+    expect(decodeAll([publish(1, bad, bad)])).toHaveLength(1)
   })
 
   test('hot methods with arguments cut short or too long are a 501', () => {

@@ -387,6 +387,24 @@ describe('transactions', () => {
     expect(rig.names()).toEqual(['basic.recover-ok', 'channel.close'])
   })
 
+  test.each([1, 300_000])('have at most channel_tx_message_max publishes, of %i bytes', (size) => {
+    const rig = new SessionRig({ settings: { channel_tx_message_max: 2 } }).login()
+    const publish = (count: number): void => {
+      for (let i = 0; i < count; i++) rig.publish(1, 'k', 'x'.repeat(size))
+    }
+    rig.send(1, 'tx.select')
+    publish(2)
+    rig.send(1, 'tx.commit')
+    publish(2)
+    expect(rig.names()).toEqual(['tx.select-ok', 'tx.commit-ok'])
+    publish(1)
+    expect(rig.told.at(-1)?.fields).toMatchObject({
+      replyCode: 406,
+      replyText:
+        'PRECONDITION_FAILED - transaction has reached the maximum of 2 uncommitted publishes',
+    })
+  })
+
   test('ask the ingress shard to commit or forget publishes', () => {
     const rig = new SessionRig().login()
     rig.send(1, 'tx.select')

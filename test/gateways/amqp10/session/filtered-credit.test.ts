@@ -2,7 +2,7 @@
 
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { LinkCredit } from '../../../../core/queue/link-credit.ts'
+import { LinkCredit } from '../../../../core/model/queue/link-credit.ts'
 import { FilteredCredit } from '../../../../gateways/amqp10/session/filtered-credit.ts'
 import { LinkFlag } from '../../../../shared/bus/wire.ts'
 

@@ -1,6 +1,9 @@
 import { PassThrough } from 'node:stream'
 import { describe, expect, test } from 'vitest'
-import { parseProxyHeader, readProxyHeader } from '../../../gateways/host/proxy-header.ts'
+import {
+  parseProxyHeader,
+  readProxyHeader,
+} from '../../../../gateways/host/admission/proxy-header.ts'
 
 const signature = Buffer.from('\r\n\r\n\0\r\nQUIT\n', 'latin1')
 

@@ -5,22 +5,22 @@ import type { Socket } from 'node:net'
 import { connect } from 'node:net'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { loadConfig } from '../../../core/config/load.ts'
-import type { Listener, OnTransport } from '../../../gateways/host/acceptor.ts'
-import { openListeners } from '../../../gateways/host/acceptor.ts'
-import type { Pace } from '../../../gateways/host/admission.ts'
-import type { ListenerPlan } from '../../../gateways/host/listener-plan.ts'
-import { planListeners } from '../../../gateways/host/listener-plan.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import type { Listener, OnTransport } from '../../../../gateways/host/admission/acceptor.ts'
+import { openListeners } from '../../../../gateways/host/admission/acceptor.ts'
+import type { Pace } from '../../../../gateways/host/admission/admission.ts'
 import {
   heavyStrangersMax,
   lightBytes,
   readsPerRound,
   socketsPerRead,
-} from '../../../gateways/host/strangers.ts'
-import type { Transport } from '../../../gateways/host/transport.ts'
-import { createLog } from '../../../shared/log.ts'
-import { httpRequest, upgradeRequest } from '../../attack/requests.ts'
-import { eventually } from '../../support/wait.ts'
+} from '../../../../gateways/host/admission/strangers.ts'
+import type { ListenerPlan } from '../../../../gateways/host/listener-plan.ts'
+import { planListeners } from '../../../../gateways/host/listener-plan.ts'
+import type { Transport } from '../../../../gateways/host/transport.ts'
+import { createLog } from '../../../../shared/log.ts'
+import { httpRequest, upgradeRequest } from '../../../attack/requests.ts'
+import { eventually } from '../../../support/wait.ts'
 
 /** If it is `stepwise`, held sockets go on only when the test lets them. */
 async function listen({ isWeb = false, stepwise = true } = {}) {

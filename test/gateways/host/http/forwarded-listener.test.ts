@@ -2,9 +2,9 @@ import { connect } from 'node:net'
 import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { listen } from '../../../bench/logins/stand-in.ts'
-import { forwardingServer } from '../../../gateways/host/forwarded-listener.ts'
-import { originBytes, originReceipt } from '../../../shared/cluster.ts'
+import { listen } from '../../../../bench/logins/stand-in.ts'
+import { forwardingServer } from '../../../../gateways/host/http/forwarded-listener.ts'
+import { originBytes, originReceipt } from '../../../../shared/cluster.ts'
 
 test('only who knows the key can say where a forwarded connection comes from', async () => {
   const { port, stop } = await listen(

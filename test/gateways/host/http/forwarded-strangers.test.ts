@@ -5,9 +5,9 @@ import { expect, test } from 'vitest'
 import {
   addForwardedStranger,
   onRequestAuthenticated,
-} from '../../../gateways/host/forwarded-strangers.ts'
-import { descriptorBudget } from '../../../shared/descriptor-budget.ts'
-import { createLog } from '../../../shared/log.ts'
+} from '../../../../gateways/host/http/forwarded-strangers.ts'
+import { createLog } from '../../../../shared/log.ts'
+import { descriptorBudget } from '../../../../shared/system/descriptor-budget.ts'
 
 const { forwardedStrangersMax } = descriptorBudget(readFileSync)
 

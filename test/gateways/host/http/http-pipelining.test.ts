@@ -7,8 +7,8 @@ import {
   allRequestsMax,
   oneByOne,
   pipelinedRequestsMax,
-} from '../../../gateways/host/http-pipelining.ts'
-import { httpRequest } from '../../attack/requests.ts'
+} from '../../../../gateways/host/http/http-pipelining.ts'
+import { httpRequest } from '../../../attack/requests.ts'
 
 /** Starts a server that never answers. The result sends it too many requests, and returns how many it has parsed. */
 async function listen(): Promise<() => Promise<number>> {

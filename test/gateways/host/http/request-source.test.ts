@@ -1,6 +1,6 @@
 import { hostname } from 'node:os'
 import { expect, test } from 'vitest'
-import { sourceOfRequest } from '../../../gateways/host/request-source.ts'
+import { sourceOfRequest } from '../../../../gateways/host/http/request-source.ts'
 
 const browser = { 'user-agent': 'Mozilla/5.0 (KHTML, like Gecko)' }
 const socket = { upgrade: 'websocket', host: 'mq.example:15674' }

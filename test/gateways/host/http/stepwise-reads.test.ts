@@ -6,7 +6,7 @@ import {
   immediateBytesMax,
   StepwiseReads,
   strangerStepBytes,
-} from '../../../gateways/host/stepwise-reads.ts'
+} from '../../../../gateways/host/http/stepwise-reads.ts'
 
 /** A stranger has sent two steps and a half. */
 async function afterSending() {

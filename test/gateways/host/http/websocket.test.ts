@@ -5,15 +5,15 @@ import { connect as connectTls } from 'node:tls'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import type { ClientOptions } from 'ws'
 import { WebSocket } from 'ws'
-import { Gateway } from '../../../gateways/host/gateway.ts'
-import type { ListenerPlan, TlsPlan, WebPlan } from '../../../gateways/host/listener-plan.ts'
-import { basicLogin } from '../../../gateways/host/websocket-server.ts'
-import type { ThreadReport } from '../../../shared/bus/mail.ts'
-import { createGatewayStart } from '../../shared/bus/fake-shard.ts'
-import { makeCertificates } from '../../support/certificates.ts'
-import { eventually, pause } from '../../support/wait.ts'
-import type { EchoSession } from './echo-session.ts'
-import { EchoProtocol } from './echo-session.ts'
+import { Gateway } from '../../../../gateways/host/gateway.ts'
+import { basicLogin } from '../../../../gateways/host/http/websocket-server.ts'
+import type { ListenerPlan, TlsPlan, WebPlan } from '../../../../gateways/host/listener-plan.ts'
+import type { ThreadReport } from '../../../../shared/bus/mail.ts'
+import { createGatewayStart } from '../../../shared/bus/fake-shard.ts'
+import { makeCertificates } from '../../../support/certificates.ts'
+import { eventually } from '../../../support/wait.ts'
+import type { EchoSession } from '../echo-session.ts'
+import { EchoProtocol } from '../echo-session.ts'
 
 const web: WebPlan = {
   path: '/ws',
@@ -224,12 +224,30 @@ describe('a WebSocket', () => {
     const port = await open({ web: { ...web, origins: ['https://shop.example'] } })
     const url = `ws://127.0.0.1:${port}`
     await expect(client(`${url}/nowhere`)).rejects.toThrow('404')
-    await expect(client(`${url}/ws`)).rejects.toThrow('403')
+    await client(`${url}/ws`)
     await expect(client(`${url}/ws`, [], { origin: 'https://evil.example' })).rejects.toThrow('403')
     await client(`${url}/ws`, [], { origin: 'https://shop.example' })
     const page = await fetch(`http://127.0.0.1:${port}/ws`)
     expect(page.status).toBe(426)
     expect((await fetch(`http://127.0.0.1:${port}/`)).status).toBe(404)
+  })
+
+  test('with same_origin and strict validation is only for pages of the address that they dial', async () => {
+    const port = await open({ web: { ...web, origins: ['same_origin'], needsOrigin: true } })
+    const url = `ws://127.0.0.1:${port}/ws`
+    await client(url, [], { origin: `http://127.0.0.1:${port}` })
+    await client(url, [], { origin: 'https://shop.example', headers: { host: 'shop.example' } })
+    await expect(client(url)).rejects.toThrow('403')
+    for (const origin of ['http://127.0.0.1', `http://localhost:${port}`, 'same_origin', 'null'])
+      await expect(client(url, [], { origin })).rejects.toThrow('403')
+  })
+
+  test('tells browsers its HSTS policy', async () => {
+    const port = await open({ web: { ...web, hsts: 'max-age=60' } })
+    const socket = new WebSocket(`ws://127.0.0.1:${port}/ws`)
+    clients.push(socket)
+    const { headers } = await new Promise<{ headers: object }>((done) => socket.on('upgrade', done))
+    expect(headers).toMatchObject({ 'strict-transport-security': 'max-age=60' })
   })
 
   test('brings the login of HTTP Basic authentication', async () => {
@@ -293,7 +311,10 @@ describe('a WebSocket', () => {
     blocked.blocked = true
     blocked.resumes = false
     for (let i = 0; i < 400; i++) socket.send('x'.repeat(50_000))
-    await pause(300)
+    await eventually('the sender is held back', () => socket.bufferedAmount > 1_000_000)
+    const other = await client(`ws://127.0.0.1:${port}/ws`)
+    other.socket.send('echo')
+    await eventually('a later client is answered', () => other.messages.length > 0)
     expect(received).toEqual([])
     expect(socket.bufferedAmount).toBeGreaterThan(1_000_000)
     blocked.resumes = true
@@ -356,7 +377,7 @@ describe('a WebSocket', () => {
     const { peer } = echo.sessions[0]?.host ?? {}
     expect(peer).toMatchObject({ tls: true, address: '10.1.2.3', localPort: 443 })
     certificates.remove()
-  }, 60_000)
+  })
 })
 
 describe('an unfinished message', () => {

@@ -1,6 +1,6 @@
 import { setImmediate as nextRound } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
-import { BusyPoll } from '../../../gateways/host/busy-poll.ts'
+import { BusyPoll } from '../../../../gateways/host/scheduling/busy-poll.ts'
 
 /**
  * A thread that has seen a hundred such reads, and has answered each after `answerMs`. It looks at the clock

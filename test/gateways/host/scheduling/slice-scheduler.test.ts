@@ -5,27 +5,26 @@ import type { AddressInfo } from 'node:net'
 import { connect, createServer } from 'node:net'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
-import { guardAccepts } from '../../../gateways/host/admission.ts'
-import { BlockPool } from '../../../gateways/host/block-pool.ts'
-import { BusyPoll } from '../../../gateways/host/busy-poll.ts'
-import type { ConnectionOwner } from '../../../gateways/host/connection.ts'
-import { Connection } from '../../../gateways/host/connection.ts'
-import { createPipe } from '../../../gateways/host/pipe-transport.ts'
-import type { Peer, Session } from '../../../gateways/host/protocol.ts'
-import { interactiveMemoryMs, replayMsMax } from '../../../gateways/host/slice-scheduler.ts'
-import { TurnLoop } from '../../../gateways/host/turn-loop.ts'
-import { GatewayPort } from '../../../shared/bus/gateway-port.ts'
-import { createLog } from '../../../shared/log.ts'
-import { createGatewayStart } from '../../shared/bus/fake-shard.ts'
-import { eventually } from '../../support/wait.ts'
+import { guardAccepts } from '../../../../gateways/host/admission/admission.ts'
+import { BlockPool } from '../../../../gateways/host/block-pool.ts'
+import type { ConnectionOwner } from '../../../../gateways/host/connection.ts'
+import { Connection } from '../../../../gateways/host/connection.ts'
+import { createPipe } from '../../../../gateways/host/pipe-transport.ts'
+import type { Peer, Session } from '../../../../gateways/host/protocol.ts'
+import { BusyPoll } from '../../../../gateways/host/scheduling/busy-poll.ts'
+import {
+  interactiveMemoryMs,
+  replayMsMax,
+} from '../../../../gateways/host/scheduling/slice-scheduler.ts'
+import { TurnLoop } from '../../../../gateways/host/turn-loop.ts'
+import { GatewayPort } from '../../../../shared/bus/gateway-port.ts'
+import { createLog } from '../../../../shared/log.ts'
+import { createGatewayStart } from '../../../shared/bus/fake-shard.ts'
+import { eventually } from '../../../support/wait.ts'
 
 function newThread() {
-  const clock = { now: 1000, timers: [] as (() => void)[] }
-  const time = {
-    now: () => clock.now,
-    wall: () => 0,
-    callAt: (_: number, call: () => void) => clock.timers.push(call),
-  }
+  const clock = { now: 1000 }
+  const time = { now: () => clock.now, wall: () => 0, callAt: () => {} }
   const loop = new TurnLoop(new GatewayPort(createGatewayStart(1)), time, undefined, true)
   const done: string[] = []
   const step = (name: string) => (): void => {
@@ -89,7 +88,7 @@ describe('steps', () => {
     'of replays, with an interactive client %s, are %i in a round',
     async (isInteractive, count) => {
       const { clock, slices, done, step } = newThread()
-      if (isInteractive) slices.onInteractive(clock.now, false)
+      if (isInteractive) slices.onInteractive(clock.now)
       for (let i = 0; i <= count; i++) slices.add('replay', step(''))
       await nextRound()
       expect(done).toHaveLength(count)
@@ -100,7 +99,7 @@ describe('steps', () => {
 
   test('go on after long turns, until the interactive client is forgotten', () => {
     const { clock, loop, slices } = newThread()
-    slices.onInteractive(clock.now, false)
+    slices.onInteractive(clock.now)
     const isSlicing = [1, 2, 3].map(() => {
       loop.begin()
       clock.now += 0.4 * interactiveMemoryMs
@@ -120,46 +119,15 @@ describe('steps', () => {
     }
   })
 
-  test.each([
-    ['an eager client', true, 0.34],
-    ['one that takes its time', false, 0.83],
-  ])('beside %s', async (_, isEager, share) => {
+  test('get all the time that an interactive client leaves', async () => {
     const { clock, slices, done, step } = newThread()
     for (let i = 0; i < 400; i++) slices.add('read', step(''))
     while (clock.now < 1100) {
       clock.now += 0.05
-      slices.onInteractive(clock.now, isEager)
+      slices.onInteractive(clock.now)
       await nextRound()
     }
-    expect((done.length * 0.25) / 100).toBeCloseTo(share, 1)
-  })
-
-  test('stop pausing for eager clients that wait for them', async () => {
-    const { clock, slices, done, step } = newThread()
-    let pauses = 0
-    while (done.length < 100) {
-      slices.onInteractive(clock.now, true)
-      slices.add('read', step('reply'))
-      for (const timer of clock.timers.splice(0)) {
-        pauses++
-        clock.now += 3
-        timer()
-      }
-      await nextRound()
-    }
-    expect(pauses).toBe(3)
-  })
-
-  test('go on by a timer if the eager client falls silent', async () => {
-    const { clock, slices, done, step } = newThread()
-    slices.onInteractive(clock.now, true)
-    for (let i = 0; i < 7; i++) slices.add('read', step(''))
-    for (let i = 0; i < 10; i++) await nextRound()
-    expect(done).toHaveLength(6)
-    clock.now += 3
-    clock.timers.pop()?.()
-    await nextRound()
-    expect(done).toHaveLength(7)
+    expect((done.length * 0.25) / 100).toBeCloseTo(0.83, 1)
   })
 })
 
@@ -178,13 +146,12 @@ describe('a large read beside an interactive client', () => {
     const owner: Partial<ConnectionOwner> = {
       loop,
       busyPoll: new BusyPoll(loop.time, 0, () => {}),
-      stormGate: { onInteractive: () => {} },
       pool: new BlockPool(),
       onGone: () => {},
     }
     const transport = Object.assign(createPipe()[0], { reusesBuffer: true })
     const connection = new Connection(transport, {} as Peer, protocol, owner as ConnectionOwner)
-    loop.slices.onInteractive(clock.now, false)
+    loop.slices.onInteractive(clock.now)
     const chunk = Buffer.from(sent)
     connection.onData(chunk)
     connection.onDataEnd()
@@ -210,7 +177,7 @@ describe('a large read beside an interactive client', () => {
     await eventually('all has come', () => done.join('') === sent)
     const isAtOnce = async (): Promise<boolean> => {
       done.length = 0
-      loop.slices.onInteractive(clock.now, false)
+      loop.slices.onInteractive(clock.now)
       connection.onData(Buffer.from('a'))
       const before = done.length
       await eventually('the byte has come', () => done.length === 1)

@@ -10,10 +10,10 @@ import {
   acksPerRound,
   TcpAcks,
   unansweredReadsMax,
-} from '../../../gateways/host/tcp-acks.ts'
-import type { Broker } from '../../support/broker.ts'
-import { startWarren } from '../../support/broker.ts'
-import { usesGlibc } from '../../support/process-tree.ts'
+} from '../../../../gateways/host/scheduling/tcp-acks.ts'
+import type { Broker } from '../../../support/broker.ts'
+import { startWarren } from '../../../support/broker.ts'
+import { usesGlibc } from '../../../support/process-tree.ts'
 
 function newConnection() {
   const transport = { sent: 0, sendTcpAck: () => void transport.sent++ }

@@ -1,12 +1,12 @@
-// What real clients send, and TLS 1.3, is in tls-server.test.ts.
+// What real clients send, and TLS 1.3, is in tls-server.long.test.ts.
 
 import { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import { rootCertificates } from 'node:tls'
 import { expect, test } from 'vitest'
-import { checkChain } from '../../../gateways/host/chain-limits.ts'
-import { HandshakeFilter } from '../../../gateways/host/handshake-filter.ts'
-import { makeChain } from '../../support/made-up-chains.ts'
+import { checkChain } from '../../../../gateways/host/tls/chain-limits.ts'
+import { HandshakeFilter } from '../../../../gateways/host/tls/handshake-filter.ts'
+import { makeChain } from '../../../support/made-up-chains.ts'
 
 const derOf = (pem = ''): Buffer => new X509Certificate(pem).raw
 const withKey = (type: string): Buffer => derOf(makeChain(type).certificates[0])

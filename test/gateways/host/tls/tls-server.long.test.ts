@@ -11,25 +11,30 @@ import type { ConnectionOptions, TLSSocket } from 'node:tls'
 import { connect as connectTls } from 'node:tls'
 import type { MockInstance } from 'vitest'
 import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { writeSelfSigned } from '../../../core/cli/self-signed.ts'
-import { loadConfig } from '../../../core/config/load.ts'
-import type { Listener, OnTransport } from '../../../gateways/host/acceptor.ts'
-import { openHttpListeners, openListeners } from '../../../gateways/host/acceptor.ts'
-import type { Pace } from '../../../gateways/host/admission.ts'
-import type { ListenerPlan } from '../../../gateways/host/listener-plan.ts'
-import { planListeners } from '../../../gateways/host/listener-plan.ts'
+import { writeSelfSigned } from '../../../../core/cli/self-signed.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import type { Listener, OnTransport } from '../../../../gateways/host/admission/acceptor.ts'
+import { openHttpListeners, openListeners } from '../../../../gateways/host/admission/acceptor.ts'
+import type { Pace } from '../../../../gateways/host/admission/admission.ts'
+import type { ListenerPlan } from '../../../../gateways/host/listener-plan.ts'
+import { planListeners } from '../../../../gateways/host/listener-plan.ts'
 import {
   handshakesPerRound,
   keyUpdatesMax,
   recordsPerRound,
-} from '../../../gateways/host/tls-limits.ts'
-import { ticketKeyMs } from '../../../gateways/host/tls-server.ts'
-import type { AuditEntry } from '../../../shared/audit.ts'
-import type { Log } from '../../../shared/log.ts'
-import { createLog } from '../../../shared/log.ts'
-import { makeCertificates } from '../../support/certificates.ts'
-import { clientHello, keyUpdates, lastFlight, tinyRecords } from '../../support/held-handshake.ts'
-import { eventually } from '../../support/wait.ts'
+} from '../../../../gateways/host/tls/tls-limits.ts'
+import type { AuditEntry } from '../../../../shared/audit.ts'
+import { ticketKeyMs } from '../../../../shared/config/gateway-threads.ts'
+import type { Log } from '../../../../shared/log.ts'
+import { createLog } from '../../../../shared/log.ts'
+import { makeCertificates } from '../../../support/certificates.ts'
+import {
+  clientHello,
+  keyUpdates,
+  lastFlight,
+  tinyRecords,
+} from '../../../support/held-handshake.ts'
+import { eventually } from '../../../support/wait.ts'
 
 const certificates = makeCertificates('kim')
 const dir = mkdtempSync(join(tmpdir(), 'warren-tls-'))
@@ -390,7 +395,7 @@ describe('a TLS listener', () => {
       expect(await shownNames()).toContain('first.example')
     }
     pretendDaysLater(1)
-    await expect.poll(shownNames, { timeout: 10_000 }).toContain('second.example')
+    await expect.poll(shownNames).toContain('second.example')
   })
 
   test('keeps its certificate if the new files are unusable', async () => {

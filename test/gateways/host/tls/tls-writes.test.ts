@@ -4,8 +4,8 @@ import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { connect, createServer, TLSSocket } from 'node:tls'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { partBytes, wholeBytesMax } from '../../../gateways/host/tls-writes.ts'
-import { SocketTransport } from '../../../gateways/host/transport.ts'
+import { partBytes, wholeBytesMax } from '../../../../gateways/host/tls/tls-writes.ts'
+import { SocketTransport } from '../../../../gateways/host/transport.ts'
 
 /** A shared key needs no certificate. */
 async function open() {

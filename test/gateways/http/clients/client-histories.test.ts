@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import type { HttpHost } from '../../../../gateways/host/http-app.ts'
+import type { HttpHost } from '../../../../gateways/host/http/http-app.ts'
 import type { Counts } from '../../../../gateways/http/clients/client-histories.ts'
 import { ClientHistories } from '../../../../gateways/http/clients/client-histories.ts'
 

@@ -1,15 +1,18 @@
 // What an import would change, and that files come back as they were written.
 
 import { describe, expect, test } from 'vitest'
-import type { Definitions } from '../../../shared/definitions/definitions.ts'
-import type { SendCommand } from '../../../shared/definitions/import.ts'
-import { importSteps, runSteps } from '../../../shared/definitions/import.ts'
-import type { Plan } from '../../../shared/definitions/plan.ts'
-import { planImport } from '../../../shared/definitions/plan.ts'
-import { planText } from '../../../shared/definitions/plan-text.ts'
-import { readDefinitions } from '../../../shared/definitions/reader.ts'
-import { writeNodeDefinitions, writeVhostDefinitions } from '../../../shared/definitions/writer.ts'
-import { finish } from '../../../shared/gradual.ts'
+import type { Plan } from '../../../../gateways/http/definitions/plan.ts'
+import { planImport } from '../../../../gateways/http/definitions/plan.ts'
+import { planText } from '../../../../gateways/http/definitions/plan-text.ts'
+import {
+  writeNodeDefinitions,
+  writeVhostDefinitions,
+} from '../../../../gateways/http/definitions/writer.ts'
+import type { Definitions } from '../../../../shared/definitions/definitions.ts'
+import type { SendCommand } from '../../../../shared/definitions/import.ts'
+import { importSteps, runSteps } from '../../../../shared/definitions/import.ts'
+import { readDefinitions } from '../../../../shared/definitions/reader.ts'
+import { finish } from '../../../../shared/gradual.ts'
 
 const origin = {
   rabbitmqVersion: '4.0.5',

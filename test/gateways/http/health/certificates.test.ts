@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { afterAll, expect, test } from 'vitest'
-import { Authority } from '../../../../core/config/x509.ts'
+import { Authority } from '../../../../core/node/config/x509.ts'
 import { expiriesBefore, periodMs } from '../../../../gateways/http/health/certificates.ts'
 import {
   findExpiringCertificates,

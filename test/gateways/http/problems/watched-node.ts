@@ -1,9 +1,9 @@
 // A node that exists only as counters and declarations, with a clock that the test moves.
 
 import { tmpdir } from 'node:os'
-import { loadConfig } from '../../../../core/config/load.ts'
-import { createShardCounters } from '../../../../core/state/shard-counters.ts'
-import type { HttpHost } from '../../../../gateways/host/http-app.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
+import { createShardCounters } from '../../../../core/shard/state/shard-counters.ts'
+import type { HttpHost } from '../../../../gateways/host/http/http-app.ts'
 import type { Api } from '../../../../gateways/http/api.ts'
 import type { Problem } from '../../../../gateways/http/problems/problem.ts'
 import { Problems } from '../../../../gateways/http/problems/problems.ts'

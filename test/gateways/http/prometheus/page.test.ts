@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest'
 import {
   channelFamilies,
+  channelSums,
   connectionFamilies,
   memoryMetrics,
 } from '../../../../gateways/http/prometheus/client-metrics.ts'
@@ -20,16 +21,21 @@ import {
   problemMetric,
   protocolMetrics,
   queueFamilies,
+  queueInfoFamilies,
   queueLatencyFamilies,
   queueTypeMetrics,
   singleQueueFamilies,
   vhostStatus,
 } from '../../../../gateways/http/prometheus/metrics.ts'
+import {
+  lagFamilies,
+  streamErrorMetrics,
+} from '../../../../gateways/http/prometheus/stream-metrics.ts'
 import { root } from '../../../support/source-tree.ts'
 
 const intro = `# Metrics for Prometheus
 
-Warren serves its metrics on port 15692, to its own machine. \`prometheus.tcp.port = 15692\` or the plugin \`rabbitmq_prometheus\` in \`enabled_plugins\` opens them to everybody, and \`prometheus.authentication.enabled = true\` to users with the tag \`monitoring\`. They have the names that RabbitMQ 4 gives them, so dashboards such as [RabbitMQ-Overview](https://grafana.com/grafana/dashboards/10991) work.
+Warren serves its metrics on port 15692, under the names that RabbitMQ 4 gives them. So the dashboards [RabbitMQ-Overview](https://grafana.com/grafana/dashboards/10991) and [RabbitMQ-Stream](https://grafana.com/grafana/dashboards/14798) work, and the alerts of RabbitMQ's Kubernetes operator.
 
 \`\`\`yaml
 scrape_configs:
@@ -37,31 +43,41 @@ scrape_configs:
     static_configs: [{ targets: ['localhost:15692'] }]
 \`\`\`
 
+By default, only the broker's own machine can scrape. \`prometheus.tcp.port = 15692\` or \`rabbitmq_prometheus\` in \`enabled_plugins\` opens the port to everybody, and \`prometheus.authentication.enabled = true\` to users with the tag \`monitoring\`. There are [more settings](settings.md).
+
 | Path | |
 |---|---|
 | \`/metrics\` | queues and exchanges added up |
-| \`/metrics/per-object\` | a value for each queue, exchange, connection and channel, with the labels \`vhost\` and \`queue\`, \`exchange\`, \`connection\` or \`channel\` |
-| \`/metrics/detailed?family=queue_coarse_metrics&vhost=%2F\` | only some families, and some virtual hosts. Both parameters can be repeated. Names begin with \`rabbitmq_detailed_\` |
+| \`/metrics/per-object\` | a value for each \`queue\`, \`exchange\`, \`connection\` and \`channel\`, with that label and \`vhost\` |
+| \`/metrics/detailed?family=queue_metrics&vhost=%2F\` | only these families and virtual hosts; both can be repeated. \`queue=PATTERN\` chooses queues by a regular expression. Names begin with \`rabbitmq_detailed_\` |
 | \`/metrics/memory-breakdown\` | what the memory of the node is used for |
 
-At most 16 reports with a value for each object are under way at a time. For a further request, the address with most reports loses the oldest one that is ready but not yet read. If it has none, the request gets the status 503.
+At most 16 reports with a value for each object are under way at a time. A further one replaces an unread one of the address with the most, or gets a 503.
 
-[dashboard.json](dashboard.json) is a dashboard for Grafana that shows what RabbitMQ's lack: what goes wrong, which queues, exchanges and connections matter most, and when the disk will be full. Import it in Grafana under *Dashboards*, *New*, *Import*. It needs the values of single objects: scrape \`/metrics/per-object\` (\`metrics_path\`), or set \`prometheus.return_per_object_metrics = true\`.
+[dashboard.json](../../gateways/http/prometheus/dashboard.json) is a dashboard for Grafana that shows what goes wrong, which objects matter most, and when the disk will be full. For it, scrape \`/metrics/per-object\`, or set \`prometheus.return_per_object_metrics = true\`.
 
-The settings are \`prometheus.*\` in [SETTINGS.md](../../../core/config/SETTINGS.md).
+[Some metrics of RabbitMQ are missing](differences.md), above all those of Erlang and Raft.
 
-**Different from RabbitMQ:** metrics of Erlang are missing. Metrics of channels do not tell exchanges and queues apart, and \`/metrics\` has no sums of what single connections and channels count. What is delivered has the label \`queue_type\`, but not \`protocol\`; deliveries to clients of the stream protocol, and MQTT's with QoS 0, are not counted. The size of streams is not told.
+In the tables below, names that end in \`_total\` are counters. Others are gauges, unless they are marked as histograms.
 `
 
-function table(metrics: readonly MetricHead[], prefix: string = 'rabbitmq_'): string {
-  const rows = metrics.map(({ help, name, type }) => `| \`${prefix}${name}\` | ${type} | ${help} |`)
-  return `\n| Metric | Type | |\n|---|---|---|\n${rows.join('\n')}\n`
+function table(metrics: readonly MetricHead[], prefix = 'rabbitmq_', heading = 'Metric'): string {
+  const rows = metrics.map(({ help, name, type }) => {
+    const isUsual = type === (name.endsWith('_total') ? 'counter' : 'gauge')
+    return `| \`${prefix}${name}\` | ${help}${isUsual ? '' : ` (${type})`} |`
+  })
+  return `\n| ${heading} | |\n|---|---|\n${rows.join('\n')}\n`
 }
 
 function tables(families: Families<MetricHead>, prefix?: string): string {
   return Object.entries(families)
-    .map(([family, metrics]) => `\nFamily \`${family}\`:\n${table(metrics, prefix)}`)
+    .map(([family, metrics]) => table(metrics, prefix, `Family \`${family}\``))
     .join('')
+}
+
+function gaugesOf(metrics: readonly MetricHead[]): string {
+  const gauges = metrics.filter(({ type }) => type === 'gauge')
+  return gauges.map(({ name }) => `\`rabbitmq_${name}\``).join(' and ')
 }
 
 test('the page of metrics is up to date', async () => {
@@ -71,21 +87,32 @@ test('the page of metrics is up to date', async () => {
     tables(queueFamilies),
     '\nOnly in `/metrics/per-object` and `/metrics/detailed`:\n',
     tables(singleQueueFamilies),
+    table(
+      queueInfoFamilies['queue_metrics'] ?? [],
+      undefined,
+      'With each of the first three families',
+    ),
     '\n## Exchanges\n',
     tables(exchangeFamilies),
     '\n## Connections, not in `/metrics`\n',
     tables(connectionFamilies),
-    '\n## Channels, not in `/metrics`\n',
+    '\n## Channels\n',
+    `\n\`/metrics\` has only the counters, ${gaugesOf(channelSums.queues)}, added up over all protocols but that of streams.\n`,
     tables(channelFamilies),
     '\n## What clients publish, with the label `protocol`\n',
     table([...protocolMetrics, bodySizeMetric]),
     '\n## How long messages take\n',
-    `\nAll messages count. While there are more than about 2000 a second in a shard, one of up to 256 deliveries or acknowledgements is timed, chosen by chance, and stands for the others. Publishers that use the stream protocol, and deliveries from streams, are not timed.\n`,
+    `\nBeyond about 2000 messages a second in a shard, one random delivery or acknowledgement is timed for up to 256. Publishers that use the stream protocol, and deliveries from streams, are not timed.\n`,
     table(latencyMetrics),
     '\nOf each queue, only in `/metrics/detailed`:\n',
     tables(queueLatencyFamilies),
     '\n## What is delivered, with the label `queue_type`\n',
+    `\nConsumers and deliveries of the stream protocol have \`protocol="stream"\` too. Deliveries of MQTT's QoS 0 are not counted.\n`,
     table(queueTypeMetrics),
+    '\n## The stream protocol\n',
+    '\nThe lag is that of all streams in `/metrics`, and elsewhere that of each stream with consumers.\n',
+    tables(lagFamilies),
+    table(streamErrorMetrics),
     '\n## Dead messages, with the labels `queue_type` and `dead_letter_strategy`\n',
     table(deathMetrics),
     '\n## Shovels and federation, with the label `status`\n',
@@ -100,5 +127,5 @@ test('the page of metrics is up to date', async () => {
     '\n## What is declared, only in `/metrics/detailed`\n',
     tables({ vhost_status: [vhostStatus], ...declaredFamilies }, 'rabbitmq_cluster_'),
   ].join('')
-  await expect(page).toMatchFileSnapshot(`${root}gateways/http/prometheus/METRICS.md`)
+  await expect(page).toMatchFileSnapshot(`${root}docs/reference/metrics.md`)
 })

@@ -41,3 +41,8 @@ test('tells of nothing before it began', () => {
   const samples = countedFor(3).samples([0], { age: 60, step: 1 }, start + 3000)
   expect(samples.map(({ sample }) => sample)).toEqual([3, 2, 1, 0])
 })
+
+test('has one sample while it is younger than a step', () => {
+  const samples = countedFor(3).samples([0], { age: 7200, step: 3600 }, start + 3000)
+  expect(samples.map(({ sample }) => sample)).toEqual([3])
+})

@@ -81,16 +81,6 @@ test('a read that has begun does not serve a client who has seen a later version
   expect(got).toEqual([1, 2])
 })
 
-test('a leader of an older version, which names no large row, is asked for the whole page', () => {
-  const { open, client } = setUp()
-  const [done, rows] = [vi.fn(), [[key, largeValue()]]]
-  client.scan('t', key, '#', null, 100, done)
-  open.shift()?.onReply({ rows: [], next: null, isTooLarge: true })
-  expect(open[0]?.op.valueBytesMax).toBeUndefined()
-  open.shift()?.onReply({ rows, next: key })
-  expect(done).toHaveBeenCalledExactlyOnceWith(rows, key)
-})
-
 test('waiting writers go on only until the store is busy again', () => {
   const { open, client } = setUp()
   const write = vi.fn(() => client.write('t', key, Buffer.alloc(9e6), () => {}))

@@ -1,5 +1,5 @@
 // A message at most once is on the bus once for each gateway, and its bytes are in one place, whatever
-// number of clients want it. WARREN_FAN_OUT=10000 makes the long form, and tells how long it took.
+// number of clients want it.
 
 import { expect, test } from 'vitest'
 import { BusConnection } from '../../../../gateways/bus/bus-connection.ts'
@@ -14,11 +14,12 @@ import type { ByteView } from '../../../../shared/bytes/view.ts'
 import { viewOf } from '../../../../shared/bytes/view.ts'
 import { createLog } from '../../../../shared/log.ts'
 import { RingTap } from '../../../sim/ring-tap.ts'
+import { isNightly } from '../../../support/nightly.ts'
 import type { SimGateway } from '../../../support/sim-node.ts'
 import { SimNode } from '../../../support/sim-node.ts'
 import { SimChannel, SimConnection } from '../../../support/sim-session.ts'
 
-const subscribers = Number(process.env['WARREN_FAN_OUT'] ?? 300)
+const subscribers = isNightly ? 10_000 : 300
 const blockBytes = 256
 
 /** What one client is sent. */
@@ -106,10 +107,8 @@ test.each([1, 3])('to many subscribers, %i shards', (shards) => {
   const channel = new SimChannel(connection)
   node.settle()
   const taps = gateways.map(({ links }) => links.map(({ toGateway }) => new RingTap(toGateway)))
-  const startedAt = performance.now()
   channel.publish('amq.topic', 'a.b', Buffer.from('the body'))
   node.settle()
-  const ms = performance.now() - startedAt
   const places = taps.map((links) => links.flatMap(deliveries))
   expect(places.map(({ length }) => length)).toEqual([1, 1])
   expect(new Set(places.flat()).size).toBe(1)
@@ -119,8 +118,6 @@ test.each([1, 3])('to many subscribers, %i shards', (shards) => {
       expect(bytes.subarray(0, at)).toEqual(expected)
     }
   }
-  if (subscribers < 1000) return
-  process.stdout.write(`2 gateways, ${subscribers} subscribers each: ${ms.toFixed(1)} ms\n`)
 })
 
 /** Slab and offset of each message that a shard has put on its ring. */

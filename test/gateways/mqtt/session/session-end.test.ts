@@ -34,27 +34,6 @@ test('the queue of a shared subscription is deleted when its last member ends', 
   expect(ops.slice(-3)).toEqual(['cancel', 'queueDelete', 'closeConnection'])
 })
 
-test('a member that an earlier build has stored keeps the queue of a shared subscription', () => {
-  const rig = new MqttRig().login()
-  const name = '$share/group/q'
-  const subscription = Buffer.from(JSON.stringify({ name, qos: 1 }))
-  const record = Buffer.from(JSON.stringify({ expirySeconds: 100 }))
-  rig.answers.set('keyValueGet', ({ table }) => ({
-    values: [table === 'mqtt.filter' ? subscription : record],
-  }))
-  rig.answers.set('keyValueScan', ({ table, prefix }) => {
-    if (table === 'mqtt.filter')
-      return { rows: [[Buffer.from(`old\0${name}`), subscription]], next: null }
-    const written = rig.askedOf('keyValueWrite').flatMap(({ rows }) => rows as [Buffer, Buffer][])
-    const rows = written.map(([key, value]) => [key.subarray((prefix as Buffer).length), value])
-    return { rows, next: null }
-  })
-  rig.subscribe(name, 1)
-  rig.send({ cmd: 'disconnect' })
-  expect(deleted(rig)).toEqual([])
-  expect(rig.askedOf('closeConnection')).toHaveLength(1)
-})
-
 test('a session that goes on keeps its queues', () => {
   const rig = new MqttRig().login(false)
   rig.subscribe('q', 1)
@@ -81,38 +60,6 @@ test('the rows of a session reach the store before its client id is free', () =>
   rig.send({ cmd: 'disconnect' })
   const asked = rig.asked.map(({ op, table }) => table ?? op)
   expect(asked).toEqual(['mqtt.due', 'mqtt.session', 'closeConnection'])
-})
-
-const json = (value: object): Buffer => Buffer.from(JSON.stringify(value))
-const who = { user: 'guest', vhost: '/', clientId: 'device' }
-const storedWill = json({
-  ...who,
-  kind: 'will',
-  will: { topic: 'status', payload: btoa('offline'), qos: 1, properties: '' },
-})
-
-test('a delayed will is published if its client starts clean and is gone before the CONNACK', () => {
-  const rig = new MqttRig()
-  const record = { ...who, expirySeconds: 100, willAt: rig.host.wall() + 1000 }
-  rig.answers.set('keyValueGet', () => ({ values: [json(record)] }))
-  rig.answers.set('keyValueTake', () => undefined)
-  rig.answers.set('keyValueWrite', () => undefined)
-  rig.enter()
-  rig.session.onClosed(undefined)
-  rig.answer('keyValueTake', { value: storedWill })
-  expect(rig.bodies()).toEqual(['offline'])
-})
-
-test.each([
-  ['publishes a will that is overdue', -1, ['offline']],
-  ['cancels a will that is not due yet', 1000, []],
-])('a client that resumes its session %s', (_, dueIn, bodies) => {
-  const rig = new MqttRig()
-  const record = { ...who, expirySeconds: 100, willAt: rig.host.wall() + dueIn }
-  rig.answers.set('keyValueGet', () => ({ values: [json(record)] }))
-  rig.answers.set('keyValueTake', () => ({ value: storedWill }))
-  rig.enter(false)
-  expect(rig.bodies()).toEqual(bodies)
 })
 
 function leftDuringQos2(): MqttRig {

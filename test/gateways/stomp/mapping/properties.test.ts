@@ -86,7 +86,7 @@ describe('headers of a SEND', () => {
     ['-1', '{value_negative,-1}'],
     ['315360000001', '{value_too_large,315360000001}'],
   ])('an expiration of %s is refused with its reason', (expiration, reason) => {
-    const text = `PRECONDITION_FAILED - invalid expiration '${expiration}': ${reason}`
+    const text = `invalid expiration '${expiration}': ${reason}`
     expect(propertiesOf([`expiration:${expiration}`])).toContain(text)
     expect(propertiesOf(['expiration:+5'])).toEqual({ expiration: '+5' })
   })

@@ -95,7 +95,7 @@ describe('a SEND', () => {
     const error = { scope: 'channel', code: 403, text: 'ACCESS_REFUSED - no' }
     rig.shards[0]?.event({ event: 'channelError', channel, error })
     rig.drain()
-    expect(rig.text()).toMatch(/^ERROR\nmessage:access_refused\n(.*\n)*\nACCESS_REFUSED - no\0\n$/)
+    expect(rig.text()).toMatch(/^ERROR\nmessage:access_refused\n(.*\n)*\nno\0\n$/)
     expect(rig.ended).toBe(true)
   })
 })

@@ -78,16 +78,6 @@ test('a stream that is deleted in the middle of a frame costs no messages of the
   expect(rig.bodies()).toHaveLength(100)
 })
 
-test('the last id of a publisher is told only when its message is on disk', () => {
-  const rig = new StreamRig().login()
-  rig.answers.set('publisherSequence', () => ({ sequence: 7 }))
-  rig.answers.set('sync', () => undefined)
-  rig.send(Key.queryPublisherSequence, u32(4), text('name'), text('q'))
-  expect(rig.output().at(-1)).not.toBe(7)
-  rig.answer('sync', {})
-  expect(rig.output().at(-1)).toBe(7)
-})
-
 test('a long command waits for its step, and so does the command behind it', () => {
   const rig = new StreamRig().login()
   const steps: ((isShort: boolean) => void)[] = []

@@ -1,7 +1,7 @@
 // A session of the stream protocol between a client that writes frames and shards that do as a test says.
 
 import { Buffer } from 'node:buffer'
-import { loadConfig } from '../../../../core/config/load.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
 import { stream } from '../../../../gateways/stream/index.ts'
 import { Command, plain, text, u8, u16, u32 } from '../../../support/stream-peer.ts'
 import type { RigOptions } from '../../gateway-rig.ts'

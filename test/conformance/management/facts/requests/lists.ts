@@ -13,6 +13,8 @@ export const lists: Section = {
     PUT /queues/shop/b2 {"durable": true}
     PUT /queues/shop/c1 {"durable": true}
     GET /queues/shop?columns=name
+    GET /users/guest/queues?columns=name,vhost
+    GET /users/nobody/queues
     GET /queues/shop?columns=name&sort=name&sort_reverse=true
     GET /queues/shop?columns=name,durable&sort=durable
     GET /queues/shop?columns=name,arguments.x-max-length&sort=arguments.x-max-length

@@ -58,6 +58,7 @@ export const parameters: Section = {
     GET /parameters/unknown/shop/x
     DELETE /parameters/unknown/shop/x
     GET /global-parameters?columns=name
+    GET /global-parameters/internal_cluster_id
     PUT /global-parameters/mqtt_port_to_vhost_mapping {"value": {"1883": "shop"}}
     PUT /global-parameters/mqtt_port_to_vhost_mapping {"value": {"1883": "shop", "8883": "/"}}
     GET /global-parameters/mqtt_port_to_vhost_mapping
@@ -89,6 +90,8 @@ export const limits: Section = {
     PUT /vhost-limits/shop/max-wishes {"value": 3}
     PUT /vhost-limits/nowhere/max-queues {"value": 1}
     GET /vhost-limits/nowhere
+    PUT /vhost-limits/shop/max-connections {"value": -1}
+    GET /vhost-limits/shop
     PUT /vhost-limits/shop/max-queues {"value": 0}
     PUT /permissions/shop/guest {"configure": ".*", "write": ".*", "read": ".*"}
     PUT /queues/shop/orders {}
@@ -97,6 +100,8 @@ export const limits: Section = {
     DELETE /vhost-limits/shop/max-connections
     GET /vhost-limits/shop
     GET /user-limits
+    PUT /user-limits/ann/max-connections {"value": -1}
+    GET /user-limits/ann
     PUT /user-limits/ann/max-connections {"value": 10}
     PUT /user-limits/ann/max-channels {"value": 20}
     GET /user-limits

@@ -3,7 +3,6 @@
 import { describe, expect, it } from 'vitest'
 import { parseFilter } from '../../../../../gateways/amqp10/mapping/filter/filter-set.ts'
 import { MessageFields } from '../../../../../gateways/amqp10/mapping/filter/message-fields.ts'
-import type { MessageFilter } from '../../../../../gateways/amqp10/mapping/filter/message-filter.ts'
 import { SectionsToEntry } from '../../../../../shared/amqp10/sections-to-entry.ts'
 import type { AmqpMap, AmqpValue } from '../../../../../shared/amqp10/value.ts'
 import {
@@ -18,6 +17,7 @@ import {
   utf8,
 } from '../../../../../shared/amqp10/value.ts'
 import type { Arena } from '../../../../../shared/bus/arena.ts'
+import type { MessageFilter } from '../../../../../shared/filter/message-filter.ts'
 import { encodeProperties } from '../../../../../shared/message/properties.ts'
 import { dataMessage, section } from '../../../../support/amqp10-peer.ts'
 

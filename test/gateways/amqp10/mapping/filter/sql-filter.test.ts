@@ -2,11 +2,11 @@
 
 import * as fc from 'fast-check'
 import { describe, expect, it, test } from 'vitest'
-import { FilterFault } from '../../../../../gateways/amqp10/mapping/filter/filter-fault.ts'
-import type { FilterValue } from '../../../../../gateways/amqp10/mapping/filter/filter-value.ts'
-import { isLike, parseLike } from '../../../../../gateways/amqp10/mapping/filter/like-pattern.ts'
-import type { FilteredMessage } from '../../../../../gateways/amqp10/mapping/filter/message-filter.ts'
-import { parseSqlFilter } from '../../../../../gateways/amqp10/mapping/filter/sql-filter.ts'
+import { parseSqlFilter } from '../../../../../gateways/amqp10/mapping/filter/sql-parser.ts'
+import { FilterFault } from '../../../../../shared/filter/filter-fault.ts'
+import type { FilterValue } from '../../../../../shared/filter/filter-value.ts'
+import { isLike, parseLike } from '../../../../../shared/filter/like-pattern.ts'
+import type { FilteredMessage } from '../../../../../shared/filter/message-filter.ts'
 
 const application: ReadonlyMap<string, FilterValue> = new Map<string, FilterValue>([
   ['text', 'warren'],

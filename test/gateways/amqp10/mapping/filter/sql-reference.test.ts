@@ -3,9 +3,9 @@
 
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { FilterValue } from '../../../../../gateways/amqp10/mapping/filter/filter-value.ts'
-import type { FilteredMessage } from '../../../../../gateways/amqp10/mapping/filter/message-filter.ts'
-import { parseSqlFilter } from '../../../../../gateways/amqp10/mapping/filter/sql-filter.ts'
+import { parseSqlFilter } from '../../../../../gateways/amqp10/mapping/filter/sql-parser.ts'
+import type { FilterValue } from '../../../../../shared/filter/filter-value.ts'
+import type { FilteredMessage } from '../../../../../shared/filter/message-filter.ts'
 
 /** What an expression comes to. `exact`: an integer. */
 type Value =
