@@ -23,10 +23,10 @@ jobs:
       id-token: write
       packages: write
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
           registry-url: https://registry.npmjs.org
@@ -35,10 +35,10 @@ jobs:
           version=$(node --print 'require("./package.json").version')
           test "$GITHUB_REF_NAME" = "v$version"
           test -f "test/durability/versions/$version.tar.gz"
-          awk -v version="$version" '/^## / { on = $2 == version; next } on' core/operations/CHANGELOG.md >"$RUNNER_TEMP/notes.md"
+          awk -v version="$version" '/^## / { on = $2 == version; next } on' docs/reference/changelog.md >"$RUNNER_TEMP/notes.md"
           test -s "$RUNNER_TEMP/notes.md"
           printf '%s\n' "VERSION=$version" "IMAGE=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_ENV"
-      # The bundled libraries are development dependencies. A release may wait days for its approval, so the
+      # The page's libraries are development dependencies. A release may wait days for its approval, so the
       # audit of the job before is not enough.
       - run: npm audit --include dev
       - name: Build
@@ -49,7 +49,7 @@ jobs:
           npm pack
           .packaging/build-deb warren-broker-*.tgz
           docker build --tag "$IMAGE:$VERSION" --file .packaging/Dockerfile .
-      - uses: actions/attest-build-provenance@v3
+      - uses: actions/attest-build-provenance@v4
         with:
           subject-path: warren_*.deb
       - run: npm publish ./warren-broker-*.tgz --provenance --access public
@@ -63,7 +63,7 @@ jobs:
           reference=$(docker inspect --format '{{index .RepoDigests 0}}' "$IMAGE:$VERSION")
           echo "digest=${reference#*@}" >>"$GITHUB_OUTPUT"
           gh release create "$GITHUB_REF_NAME" --notes-file "$RUNNER_TEMP/notes.md" warren-broker-*.tgz warren_*.deb
-      - uses: actions/attest-build-provenance@v3
+      - uses: actions/attest-build-provenance@v4
         with:
           subject-name: ${{ env.IMAGE }}
           subject-digest: ${{ steps.image.outputs.digest }}

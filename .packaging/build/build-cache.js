@@ -6,13 +6,13 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { brotliCompressSync } from 'node:zlib'
 
-export const root = fileURLToPath(new URL('..', import.meta.url))
+export const root = fileURLToPath(new URL('../..', import.meta.url))
 export const dist = join(root, 'dist')
 
 /** A change of the build scripts or of a dependency makes every step run again. */
 const commonInputs = [
   join(root, 'package-lock.json'),
-  ...readdirSync(join(root, '.ci')).map((name) => join(root, '.ci', name)),
+  ...readdirSync(import.meta.dirname).map((name) => join(import.meta.dirname, name)),
 ]
 
 /**

@@ -5,103 +5,51 @@ import { readFileSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path'
 import { rolldown } from 'rolldown'
 import { buildIfChanged, dist, root, writeFile } from './build-cache.js'
-import { copyLoader, loadExpression, writeBundle } from './code-cache.js'
 import { writeDeclarations } from './declarations.js'
-import {
-  earlyThreads,
-  entries,
-  libraries,
-  publicModules,
-  sharedBundles,
-  splitEntries,
-} from './entries.js'
-import { writeSharedEntry } from './shared-bundle.js'
+import { entries, publicModules, splitEntries } from './entries.js'
+
+const bundles = [...entries, ...publicModules]
 
 /** Returns the paths of all modules that are in the bundles. */
 export async function bundleAll() {
-  copyLoader()
-  for (const [name, members] of Object.entries(sharedBundles)) writeSharedEntry(name, members)
-  const ours = [...entries, ...publicModules, ...Object.keys(sharedBundles)]
-  const bundles = [
-    ...ours.map((name) => [name, join(dist, `${name}.js`)]),
-    ...libraries.map((library) => [bundleOfLibrary(library), library]),
-  ]
   const modules = await Promise.all(
-    bundles.map(([name, input]) => buildIfChanged(`${name}.cjs`, () => bundle(name, input))),
+    bundles.map((name) => buildIfChanged(`${name}.cjs`, () => bundle(name))),
   )
   for (const name of publicModules) writeDeclarations(name)
   pointMainAtBundles()
   return modules.flat()
 }
 
-async function bundle(name, input) {
+async function bundle(name) {
   const isSplit = splitEntries.includes(name)
   const build = await rolldown({
-    input,
+    input: join(dist, `${name}.js`),
     cwd: root,
     platform: 'node',
-    external: [...installed, ...optionalAddons, ...unusedByFastify],
+    external: installed,
     logLevel: 'warn',
     checks: { mixedExports: false, pluginTimings: false },
-    plugins: [
-      builtInStreams,
-      exactTexts,
-      otherBundles(name),
-      moduleUrls,
-      !isSplit && protocolsAtOnce,
-    ],
+    plugins: [otherBundles(name), moduleUrls, !isSplit && protocolsAtOnce],
   })
   const { output } = await build.generate({
     format: 'cjs',
-    codeSplitting: isSplit && { groups: chunkGroups },
+    codeSplitting: isSplit,
     entryFileNames: `${basename(name)}.cjs`,
     chunkFileNames: 'chunk-[name].cjs',
-    // Code that `Script` runs cannot import, but it has `require`.
+    // Jest runs the broker for tests where `import()` is not allowed.
     dynamicImportInCjs: false,
     comments: false,
-    // This keeps the package small. Our own code is left as it is, so that its stack traces can be read.
-    ...(libraries.includes(input) && { minify: { compress: false, mangle: { keepNames: true } } }),
     intro: `${name.includes('/embedded/') ? realTimers : ''}const urlInDist = (path) => require('node:url').pathToFileURL(require('node:path').join(__dirname, '${pathFrom(dirname(name), '.')}', path)).href`,
   })
-  const [{ code, exports }, ...chunks] = output
-  for (const chunk of chunks) writeBundle(join(dirname(name), chunk.fileName), chunk.code)
-  if (earlyThreads.includes(name)) {
-    writeBundle(`${name}.code.cjs`, code)
-    writeFile(join(dist, `${name}.cjs`), `${loadExpression(dirname(name), `${name}.code.cjs`)}\n`)
-  } else writeBundle(`${name}.cjs`, code)
+  for (const { fileName, code } of output)
+    writeFile(join(dist, dirname(name), fileName), toAscii(code))
   if (publicModules.includes(name)) {
     writeFile(
       join(dist, `${name}.mjs`),
-      `export const { ${exports.join(', ')} } = ${requireInModule}('./${basename(name)}.cjs')\n`,
+      `export const { ${output[0].exports.join(', ')} } = ${requireInModule}('./${basename(name)}.cjs')\n`,
     )
   }
   return output.flatMap(({ moduleIds }) => moduleIds).filter((id) => isAbsolute(id))
-}
-
-/** The number of files in the package is limited. What nearly every test needs is one, and what protocols share another. */
-const chunkGroups = [
-  { name: 'initial', tags: ['$initial'] },
-  { name: 'amqp091', test: /gateways.amqp091.index/ },
-  { name: 'common', minShareCount: 2 },
-]
-
-/** The package `readable-stream` is a copy of the streams of Node.js, for browsers. */
-const builtInStreams = {
-  name: 'built-in-streams',
-  resolveId: {
-    filter: { id: /^readable-stream$/ },
-    handler: () => ({ id: 'node:stream', external: true }),
-  },
-}
-
-/** msgpackr drops a U+FEFF from the front of long texts, so two names on one thread would be one on another. */
-const exactTexts = {
-  name: 'exact-texts',
-  transform: {
-    filter: { id: /msgpackr.unpack\.js$/ },
-    handler: (code) =>
-      code.replace('new TextDecoder()', "new TextDecoder('utf-8', { ignoreBOM: true })"),
-  },
 }
 
 /** The broker for tests shares its thread with tests, which may replace the global timers by fake ones. */
@@ -109,44 +57,33 @@ const realTimers = `const { clearInterval, clearTimeout, setImmediate, setInterv
 const { performance } = require('node:perf_hooks')
 `
 
-/** Users install only the packages that cannot be bundled: those with native code or threads of their own. */
+/** Libraries are loaded from node_modules, where users can audit and update them. */
 const installed = Object.keys(
   JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).dependencies,
-)
+).map((name) => new RegExp(`^${name}(/|$)`))
 
-/** Libraries use these if they happen to be installed. */
-const optionalAddons = ['bufferutil', 'utf-8-validate', 'supports-color']
-
-/** Fastify loads these only for `inject` and for schemas (see gateways/http/no-schemas.ts). */
-const unusedByFastify = [
-  '@fastify/ajv-compiler',
-  '@fastify/fast-json-stringify-compiler',
-  'light-my-request',
-]
+/** With a single character beyond Latin-1, V8 would keep the whole source with two bytes for each. */
+const toAscii = (code) =>
+  code.replaceAll(
+    /[\u0080-\uffff]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
 
 /** `require` for an ES module. It is faster than `import`, which would scan the whole bundle for exports. */
 const requireInModule = "process.getBuiltinModule('node:module').createRequire(import.meta.url)"
 
-const bundleOfLibrary = (library) => `libraries/${library.replace('@', '').replaceAll('/', '-')}`
-
 const pathFrom = (folder, path) => relative(folder, path).replaceAll(sep, '/')
 
-/** Leaves libraries, and entries that are loaded by `import()`, out of the bundle `name`. */
+/** Leaves entries that are loaded by `import()` out of the bundle `name`. */
 function otherBundles(name) {
-  const external = (other) => ({ id: `./${pathFrom(dirname(name), other)}.cjs`, external: true })
-  const ours = [...entries, ...publicModules]
-  const fileNames = ours.map((entry) => `/${basename(entry)}\\.js$`)
-  const candidates = new RegExp([...fileNames, ...libraries.map((each) => `^${each}$`)].join('|'))
+  const id = new RegExp(bundles.map((each) => `/${basename(each)}\\.js$`).join('|'))
   const handler = (specifier, importer, { kind }) => {
-    // A package may depend on another version of a library than we do.
-    if (!importer?.startsWith(dist)) return undefined
-    // A bundle that uses nothing of a library does not load it.
-    if (libraries.includes(specifier))
-      return { ...external(bundleOfLibrary(specifier)), moduleSideEffects: false }
+    if (kind !== 'dynamic-import') return undefined
     const other = pathFrom(dist, join(dirname(importer), specifier)).replace(/\.js$/, '')
-    return kind === 'dynamic-import' && ours.includes(other) ? external(other) : undefined
+    if (!bundles.includes(other)) return undefined
+    return { id: `./${pathFrom(dirname(name), other)}.cjs`, external: true }
   }
-  return { name: 'other-bundles', resolveId: { filter: { id: candidates }, handler } }
+  return { name: 'other-bundles', resolveId: { filter: { id }, handler } }
 }
 
 /** A module that finds other files by its own URL still finds them, and `import(url)` loads a bundle. */
@@ -188,7 +125,7 @@ function pointMainAtBundles() {
   const path = join(dist, 'core/main.js')
   const code = readFileSync(path, 'utf8').replaceAll(
     /\bimport\('\.([^']+)\.js'\)/g,
-    `Promise.resolve(${loadExpression('core', 'core$1.cjs', requireInModule)})`,
+    `Promise.resolve(${requireInModule}('.$1.cjs'))`,
   )
   writeFile(path, code)
 }

@@ -6,8 +6,8 @@ import { posix } from 'node:path'
 import highlighter from 'highlight.js/lib/common'
 import anchor from 'markdown-it-anchor'
 
-const guide = 'core/guide'
-export const layout = `${guide}/layout.njk`
+const guide = 'docs'
+export const layout = `${guide}/site/layout.njk`
 
 /** Rendering a page adds the files that it links to. */
 export const linkedFiles = new Set()
@@ -18,11 +18,12 @@ export const sectionsByPage = new Map()
 /** Pages give the broker's usual address, but the reader's may be another. */
 const usualAddress = 'http://localhost:15672'
 
-/** The path in the site. Proxies often refuse folders whose names begin with a dot. */
+/** The path in the site, which begins with the README. Proxies often refuse folders whose names begin with a dot. */
 export const sitePath = (path) =>
   posix
     .normalize(path)
-    .replace(/^\./, '')
+    .replace(`${guide}/README.md`, 'contents.md')
+    .replace(/^(docs\/|\.)/, '')
     .replace(/README\.md$/, 'index.html')
     .replace(/\.md$/, '.html')
 
@@ -119,5 +120,5 @@ function resolveLink(token, attribute, page) {
   const path = posix.join(posix.dirname(page.inputPath), target)
   if (statSync(path, { throwIfNoEntry: false })?.isFile())
     token.attrSet(attribute, link(page, path) + heading)
-  else token.attrs = []
+  else if (attribute === 'href') token.attrs = []
 }
