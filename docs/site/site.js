@@ -1,6 +1,6 @@
 // The script of the documentation at /docs: its search, and the addresses of the broker that serves it.
 
-const root = new URL('../../', import.meta.url)
+const root = new URL('../', import.meta.url)
 const field = document.querySelector('search input')
 const panel = document.querySelector('search div')
 const [status, list] = panel.children
@@ -19,18 +19,16 @@ async function readSections() {
       href: new URL(`${path}#${id}`, root),
       title: id === '' ? title : `${sections[0].title}: ${title}`,
       text,
-      // It has a line about nearly everything, but is seldom what one looks for.
-      weight: path.endsWith('CHANGELOG.html') ? 0.1 : 1,
     })),
   )
 }
 
 /** 0 unless the section has all words. One in a title counts most, and the tenth in a text hardly at all. */
-function scoreOf({ text, title, weight }, patterns) {
+function scoreOf({ text, title }, patterns) {
   const scores = patterns.map(
     (pattern) => (title.match(pattern) ? 4 : 0) + Math.log1p(text.match(pattern)?.length ?? 0),
   )
-  return scores.includes(0) ? 0 : weight * scores.reduce((sum, score) => sum + score)
+  return scores.includes(0) ? 0 : scores.reduce((sum, score) => sum + score)
 }
 
 function element(name, children, properties = {}) {
