@@ -10,7 +10,13 @@ export interface ClusterMember {
   readonly role: 'leader' | 'follower' | 'down'
   /** The groups of shards that it leads. The role is that in the first one. */
   readonly groups?: readonly number[]
+  /** The groups of which it holds a replica. */
+  readonly replicas: readonly number[]
   readonly drained: boolean
+  /** It gives away its replicas, and is then removed. */
+  readonly isLeaving?: boolean
+  /** An operator has moved all leaders to it, so they are not spread again. */
+  readonly isFavoured?: boolean
   /** Its listeners take clients. */
   readonly inService: boolean
   /** It has less free space than its `disk_free_limit`. */
@@ -23,11 +29,27 @@ export interface ClusterMember {
   readonly problem: string | undefined
   /** How many blocks of the replication log the node is behind; undefined if that is not known. */
   readonly lag: number | undefined
-  /** Only the leader has these: the nodes that wait to join, and whether a join or leave is under way. */
+  /** Only the leader has these: the nodes that wait to join, and how the moves of replicas stand. */
   readonly waiting?: readonly string[]
-  readonly isResizing?: boolean
+  readonly resizing?: Resizing | undefined
   /** Undefined for a node that is down. */
   readonly process: ProcessFacts | undefined
+}
+
+/** A group gets a holder, loses one, or both. */
+export interface ReplicaMove {
+  readonly group: number
+  readonly from?: string | undefined
+  readonly to?: string | undefined
+}
+
+export interface Resizing {
+  /** Undefined between two moves. */
+  readonly move: ReplicaMove | undefined
+  /** What it waits for. */
+  readonly text: string
+  /** That includes the one under way. */
+  readonly movesLeft: number
 }
 
 export interface ProcessFacts {
@@ -63,8 +85,16 @@ export function differingSettings(one?: SettingDigests, other?: SettingDigests):
     .sort()
 }
 
-/** JetStream keeps five replicas at most, and fewer than three survive no failure. */
-export const clusterSize = { min: 3, max: 5 } as const
+/** Fewer than three nodes survive no failure, and each node talks to each other one. */
+export const clusterSize = { min: 3, max: 15 } as const
+
+export function zoneOf(tags: ProcessFacts['tags'] = []): string | undefined {
+  return tags.find(([name]) => name === 'zone')?.[1] || undefined
+}
+
+export function holdersAmong(members: readonly ClusterMember[], group: number): ClusterMember[] {
+  return members.filter(({ replicas }) => replicas.includes(group))
+}
 
 /**
  * The followers whose low disks block all publishers, so that they stay in sync. One that has fallen out
@@ -75,7 +105,7 @@ export function lowFollowers(members: readonly ClusterMember[]): string[] {
   return inSync.filter(({ isDiskLow }) => isDiskLow).map(({ name }) => name)
 }
 
-/** The least `diskShortage` that a majority of the nodes does not exceed. The cluster needs no more nodes than those. */
+/** The least `diskShortage` that a majority of the holders does not exceed. Their group needs no more nodes than those. */
 export function shortageOfMajority(members: readonly ClusterMember[]): number {
   const heard = members.filter(({ role }) => role !== 'down')
   const shortages = heard.map(({ diskShortage = 0 }) => diskShortage).sort()
@@ -113,28 +143,24 @@ function drainRefusal(others: readonly ClusterMember[]): string | undefined {
 
 function joinRefusal(members: readonly ClusterMember[], node: string): string | undefined {
   if (members.length >= clusterSize.max) return `A cluster has at most ${clusterSize.max} nodes`
-  if (members.some(({ waiting }) => waiting?.includes(node))) return resizeRefusal(members)
+  if (members.some(({ waiting }) => waiting?.includes(node))) return firstProblem(members)
   return `Node ${node} has not asked to join: start it with an empty data directory, the same cluster.secret, and cluster.nodes that name it and the members`
 }
 
-function leaveRefusal(
-  { name, role, groups = [] }: ClusterMember,
-  others: readonly ClusterMember[],
-): string | undefined {
+function leaveRefusal(member: ClusterMember, others: readonly ClusterMember[]): string | undefined {
   if (others.length < 2) return 'One node alone is no cluster'
-  // To remove a node that is down costs no replica.
-  if (role === 'down') return firstProblem(others.filter((each) => each.role !== 'down'))
+  if (member.role === 'down') {
+    // It may be the only node that has the last confirmed messages of such a group.
+    const stopped = member.replicas.find(
+      (each) => !others.some(({ groups }) => groups?.includes(each)),
+    )
+    if (stopped === undefined) return firstProblem(others.filter(({ role }) => role !== 'down'))
+    return `Shard group ${stopped} has no leader, so it needs this node or another of its holders back`
+  }
   if (others.length < clusterSize.min)
     return `A cluster needs ${clusterSize.min} nodes, so let another one join first`
-  if (role === 'leader') return `Node ${name} is the leader, so drain it first`
-  return groups.length > 0 ? `Node ${name} leads shards, so drain it first` : resizeRefusal(others)
-}
-
-function resizeRefusal(members: readonly ClusterMember[]): string | undefined {
-  const isResizing = members.some((each) => each.isResizing)
-  return (
-    firstProblem(members) ?? (isResizing ? 'The last join or leave is not complete yet' : undefined)
-  )
+  const leaving = others.find(({ isLeaving }) => isLeaving)
+  return leaving ? `The leave of node ${leaving.name} is not complete yet` : firstProblem(others)
 }
 
 function firstProblem(members: readonly ClusterMember[]): string | undefined {
@@ -148,26 +174,36 @@ export interface LeaderMove {
   readonly to: string
 }
 
-/** The moves after which `only` leads all groups. Without it, no node that is fit leads two more than another. */
-export function leaderMoves(members: readonly ClusterMember[], only?: string): LeaderMove[] {
-  if (only !== undefined) {
-    const others = members.filter(({ name }) => name !== only)
-    return others.flatMap(({ name, groups = [] }) =>
-      groups.map((group) => ({ group, from: name, to: only })),
-    )
-  }
+/** The moves after which `only` leads all groups that it holds. */
+export function movesTo(members: readonly ClusterMember[], only: string): LeaderMove[] {
+  const held = members.find(({ name }) => name === only)?.replicas ?? []
+  return members
+    .filter(({ name }) => name !== only)
+    .flatMap(({ name, groups = [] }) => groups.map((group) => ({ group, from: name, to: only })))
+    .filter(({ group }) => held.includes(group))
+}
+
+/**
+ * The next moves towards even leaders, in their order; none if they are as even as the replicas allow. A group can go
+ * only to its holders, so one of those may have to pass on a group of its own first.
+ */
+export function leaderMoves(members: readonly ClusterMember[]): LeaderMove[] {
   const fit = members.filter(({ drained, problem }) => !drained && !problem)
-  const loads = fit.map(({ name, groups = [] }) => ({ name, groups: [...groups] }))
-  const moves: LeaderMove[] = []
-  for (;;) {
-    const [least, ...rest] = loads.sort((a, b) => a.groups.length - b.groups.length)
-    const most = rest.at(-1)
-    if (!least || !most || most.groups.length - least.groups.length < 2) return moves
-    // The first group moves last, since it closes the connections of HTTP.
-    const group = most.groups.pop() as number
-    least.groups.unshift(group)
-    moves.push({ group, from: most.name, to: least.name })
+  const leads = ({ groups = [] }: ClusterMember): number => groups.length
+  for (const most of fit.toSorted((a, b) => leads(b) - leads(a))) {
+    // A Map is iterated in the order of insertion, so this is a search by breadth.
+    const paths = new Map<ClusterMember, LeaderMove[]>([[most, []]])
+    for (const [node, moves] of paths) {
+      if (leads(most) - leads(node) >= 2) return moves
+      // The first group moves last, since it closes the connections of HTTP.
+      for (const group of node.groups?.toReversed() ?? []) {
+        for (const next of holdersAmong(fit, group).sort((a, b) => leads(a) - leads(b)))
+          if (!paths.has(next))
+            paths.set(next, [{ group, from: node.name, to: next.name }, ...moves])
+      }
+    }
   }
+  return []
 }
 
 /** Gateway -> main thread. */

@@ -44,8 +44,14 @@ export async function openEngine(
 ): Promise<(seconds: number, way: AppendWay) => Promise<number>> {
   const ignore = (): void => {}
   const events = { onOffer: ignore, onNotice: ignore, onSlowStart: console.error }
-  const plain = { salt: 0, members: () => [1], acceptsCompression: false }
-  const feed = await JetStreamFeed.open({ login, name: 'bench', replicas: 3, ...plain, ...events })
+  const plain = { salt: 0, members: () => [1, 2, 3], acceptsCompression: false }
+  const feed = await JetStreamFeed.open({
+    login,
+    name: 'bench',
+    mayCreate: true,
+    ...plain,
+    ...events,
+  })
   let near: FeedStream | undefined
   let far: FeedStream | undefined
   while (near === undefined || far === undefined) {

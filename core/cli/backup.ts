@@ -3,7 +3,6 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { isClustered } from '../../shared/config/cluster-settings.ts'
-import type { Config } from '../../shared/config/schema.ts'
 import { backUp } from '../node/backup/backup.ts'
 import type { Manifest } from '../node/backup/manifest.ts'
 import { restore, verifyBackup } from '../node/backup/restore.ts'
@@ -40,14 +39,15 @@ export function runBackup(dir: string, loaded: LoadedConfig): Promise<void> {
   })
 }
 
-export function runRestore(dir: string, config: Config): Promise<void> {
+export function runRestore(dir: string, loaded: LoadedConfig): Promise<void> {
+  const { config } = loaded
   const dataDir = resolve(config.data_dir)
   return report('nothing was restored', async () => {
     const cluster = isClustered(config) ? await import('../cluster/node/commands.ts') : undefined
     const manifest = await (cluster?.clusterCommands.restore(
       resolve(dir),
       dataDir,
-      config['cluster.leaders'],
+      cluster.clusterCommands.groupsOfNewCluster(loaded),
     ) ?? restore(resolve(dir), dataDir))
     const next = cluster
       ? 'start all nodes, the others with the same backup or with empty data directories'

@@ -69,7 +69,7 @@ async function restore(options: Options, dir: string): Promise<void> {
   const { runCheck, runRestore } = await import('./backup.ts')
   if (options.check) return runCheck(dir)
   const loaded = await load(options)
-  if (loaded !== undefined) await runRestore(dir, loaded.config)
+  if (loaded !== undefined) await runRestore(dir, loaded)
 }
 
 async function doctor(options: Options): Promise<void> {

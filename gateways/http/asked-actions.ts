@@ -48,7 +48,12 @@ export class AskedActions {
     if (this.pending !== undefined) throw badRequest(`${this.pending} is not complete yet`)
     const change = `The ${action} of node ${node}`
     const deadline = performance.now() + commitMs
-    const isCommitted = () => (memberNamed(host, node) !== undefined) === (action === 'join')
+    const isCommitted = (): boolean => {
+      const member = memberNamed(host, node)
+      if (action === 'join') return member !== undefined
+      // A node that is up has to give away its replicas first, which may take hours.
+      return member === undefined || (member.isLeaving === true && member.role !== 'down')
+    }
     this.pending = change
     host.act(action, node)
     await new Promise<void>((resolve) =>

@@ -112,7 +112,9 @@ export function memberJson(member: ClusterMember): Record<string, unknown> {
     cluster_groups: member.groups,
     cluster_problem: problem,
     replication_lag: lag,
-    cluster_resizing: member.isResizing,
+    cluster_replicas: member.replicas,
+    cluster_leaving: member.isLeaving,
+    cluster_resizing: member.waiting && member.resizing !== undefined,
     cluster_waiting_nodes: member.waiting,
     ...(process && {
       product_version: process.version,

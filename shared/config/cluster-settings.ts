@@ -7,7 +7,7 @@ export const clusterSettings = {
   'cluster.nodes': {
     type: 'string',
     default: '',
-    doc: 'The three to five nodes that form the cluster, as `name@host` or `name@host:port` with commas in between. After the first start, `warren cluster join` and `leave` change the members. Empty: this node is in no cluster.',
+    doc: 'The 3 to 15 nodes that form the cluster, as `name@host` or `name@host:port` with commas in between. After the first start, `warren cluster join` and `leave` change the members. Empty: this node is in no cluster.',
   },
   'cluster_formation.classic_config.nodes': {
     type: 'list',
@@ -49,7 +49,7 @@ export const clusterSettings = {
     type: 'integer',
     default: 3,
     min: 1,
-    max: 5,
+    max: 15,
     doc: 'For discovery by DNS or in Kubernetes: a new cluster is formed when exactly so many nodes are found, at least 3. In Kubernetes, 1 means a single node without a cluster.',
   },
   'cluster.node': {
@@ -86,8 +86,15 @@ export const clusterSettings = {
     type: 'integer',
     default: 1,
     min: 1,
-    max: 5,
-    doc: 'Into how many groups the shards are divided. Each group has a leader of its own, so with one for each node, all nodes run queues. It must be the same on all nodes, and only a restore from a backup can change it.',
+    max: 15,
+    derived: 'the number of nodes at the first start',
+    doc: 'Into how many groups the shards are divided. Each group has its own leader and replicas. Only a restore from a backup can change it.',
+  },
+  'cluster.replicas': {
+    type: 'enum',
+    values: ['3', '5'],
+    default: '3',
+    doc: 'On how many nodes each group is stored. A running cluster changes it when all its nodes have the same value set.',
   },
   'cluster.failure_timeout': {
     type: 'duration',
@@ -150,7 +157,12 @@ export function isClustered(config: NodeLists): boolean {
   return configuredNodes(config).length > 0 || usesDns(config) || hasPods
 }
 
-/** How many groups of shards there are. A single node has one. */
+/** How many groups of shards there are. A single node has one, and a cluster node puts the number into its settings. */
 export function shardGroups(config: NodeLists & { readonly 'cluster.leaders': number }): number {
   return isClustered(config) ? config['cluster.leaders'] : 1
+}
+
+/** The groups that a node may come to lead share its memory. A node of a large cluster holds only a few of them. */
+export function memoryShares(config: NodeLists & { readonly 'cluster.leaders': number }): number {
+  return Math.min(shardGroups(config), 5)
 }

@@ -451,7 +451,7 @@ const ownSettings = {
   node_tags: {
     type: 'map',
     default: [],
-    doc: 'A label of this node that `rabbitmq-diagnostics status` and `GET /api/overview` show.',
+    doc: 'A label of this node that `rabbitmq-diagnostics status` and `GET /api/overview` show. A cluster spreads the replicas of each group over the values of `node_tags.zone`.',
   },
   'product.name': {
     type: 'string',

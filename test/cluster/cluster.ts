@@ -1,4 +1,4 @@
-// Three nodes of a cluster as real processes, each with its nats-server.
+// The nodes of a cluster as real processes, each with its nats-server.
 
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
@@ -56,6 +56,10 @@ export interface Machine {
 
 export interface ClusterOptions {
   readonly settings?: readonly string[]
+  /** Three unless it is given. Such a cluster has the default number of groups, and not that of `leadersSetting`. */
+  readonly size?: number
+  /** The nodes get them in turns. */
+  readonly zones?: readonly string[]
   readonly machines?: readonly Machine[] | undefined
   readonly main?: string | undefined
   /** For nightly tests of what the default timeouts do. They need the machine for themselves. */
@@ -67,6 +71,8 @@ interface NodeJson {
   readonly name: string
   readonly cluster_problem?: string
   readonly cluster_groups: readonly number[]
+  readonly cluster_replicas: readonly number[]
+  readonly cluster_resizing?: boolean
   readonly being_drained: boolean
 }
 
@@ -182,17 +188,24 @@ export class TestCluster {
   private lastSeen = ''
   private options: ClusterOptions = {}
 
-  /** Prepares three nodes without starting them. */
+  /** Prepares the nodes without starting them. */
   async plan(options: ClusterOptions = {}): Promise<void> {
     this.options = options
-    for (const letter of ['a', 'b', 'c']) await this.add(letter)
+    for (const letter of 'abcdefghijklmno'.slice(0, options.size ?? 3)) await this.add(letter)
     process.once('exit', this.killAll)
     for (const signal of endSignals) process.once(signal, this.onSignal)
   }
 
   /** Prepares one more node, and names it in the settings of all. */
   async add(letter: string): Promise<TestNode> {
-    const { settings = [], machines, main = builtMain, hasDefaultTimeouts } = this.options
+    const {
+      settings = [],
+      machines,
+      main = builtMain,
+      hasDefaultTimeouts,
+      size,
+      zones,
+    } = this.options
     const host = machines?.[this.nodes.length]?.host ?? '127.0.0.1'
     const ports = { cluster: await freePort(3) } as Ports
     for (const key of Object.keys(listenerKeys)) ports[key as 'amqp'] = await freePort()
@@ -207,7 +220,8 @@ export class TestCluster {
         ...Object.entries(listenerKeys).map(
           ([name, key]) => `${key}.local=${node.host}:${node.ports[name as 'amqp']}`,
         ),
-        ...leadersSetting,
+        ...(size === undefined ? leadersSetting : []),
+        ...(zones ? [`node_tags.zone=${zones[index % zones.length]}`] : []),
         ...(hasDefaultTimeouts ? [] : busyMachineSettings),
         ...settings,
       ]
@@ -269,6 +283,43 @@ export class TestCluster {
 
   /** The groups of shards that each node leads. */
   leaders(): Promise<Map<TestNode, readonly number[]>> {
+    return this.groupsBy('cluster_groups')
+  }
+
+  /** The groups of shards that each node holds, once no replica moves any more. */
+  holders(): Promise<Map<TestNode, readonly number[]>> {
+    return this.groupsBy('cluster_replicas')
+  }
+
+  /** Starts one more node, and lets it join. Its replicas are still to come. */
+  async join(letter: string): Promise<TestNode> {
+    const node = await this.add(letter)
+    node.start()
+    await this.change(node, 'PUT', 'member already')
+    return node
+  }
+
+  /** Resolves when the node has given away its replicas, and has stopped. */
+  async leave(node: TestNode): Promise<void> {
+    await this.change(node, 'DELETE', 'has no node')
+    await this.until('it stops', () => !node.isRunning)
+    await node.killMachine()
+    this.nodes.splice(this.nodes.indexOf(node), 1)
+  }
+
+  /** A change is refused at a moment when a node lags, and its answer is lost if the leader changes. */
+  private async change(node: TestNode, method: string, done: string): Promise<void> {
+    await this.until(`${method} of ${node.name} is accepted`, async () => {
+      const entrance = this.nodes.find((each) => each !== node && each.isRunning) as TestNode
+      const answer = await entrance.api(`/nodes/${node.name}/membership`, method).catch(() => {})
+      this.lastSeen = (await answer?.text().catch(String)) ?? ''
+      return answer?.ok || this.lastSeen.includes(done)
+    })
+  }
+
+  private groupsBy(
+    field: 'cluster_groups' | 'cluster_replicas',
+  ): Promise<Map<TestNode, readonly number[]>> {
     return this.until('the nodes are listed', async () => {
       const answer = await this.nodes
         .find(({ isRunning }) => isRunning)
@@ -276,8 +327,13 @@ export class TestCluster {
         .catch(() => undefined)
       const seen: unknown = await answer?.json().catch(() => undefined)
       if (!Array.isArray(seen)) return undefined
+      if (
+        field === 'cluster_replicas' &&
+        (seen as NodeJson[]).some((each) => each.cluster_resizing)
+      )
+        return undefined
       const groupsOf = (node: TestNode) =>
-        (seen as NodeJson[]).find(({ name }) => name === node.name)?.cluster_groups
+        (seen as NodeJson[]).find(({ name }) => name === node.name)?.[field]
       return new Map(this.nodes.map((node) => [node, groupsOf(node) ?? []]))
     })
   }

@@ -4,7 +4,7 @@ import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { expect, onTestFinished, test } from 'vitest'
 import { Random } from '../sim/random.ts'
-import { leadersSetting } from '../support/broker.ts'
+import { clusterLeaders } from '../support/broker.ts'
 import { firstSeed, hasMachines, isNightly } from '../support/nightly.ts'
 import type { TestNode } from './cluster.ts'
 import { TestCluster } from './cluster.ts'
@@ -61,7 +61,7 @@ test.runIf(isNightly)('nothing that was confirmed is lost', { timeout: 0 }, asyn
     let nodes = await cluster.healthy()
     do {
       // With several leaders, the other nodes lead shards too.
-      const index = random.chance(leadersSetting.length > 0 ? 0.4 : 0.7) ? 0 : random.between(1, 2)
+      const index = random.chance(clusterLeaders > 1 ? 0.4 : 0.7) ? 0 : random.between(1, 2)
       const name = random.pick(names) as string
       const role = index === 0 ? 'leader' : 'follower'
       console.log(
@@ -77,7 +77,7 @@ test.runIf(isNightly)('nothing that was confirmed is lost', { timeout: 0 }, asyn
       })
       await load.flows(nodes)
       nodes = await cluster.healthy()
-      if (leadersSetting.length > 0 && random.chance(0.7)) nodes = await cluster.spreadLeaders()
+      if (clusterLeaders > 1 && random.chance(0.7)) nodes = await cluster.spreadLeaders()
       // If this process was suspended or starved, so were the nodes.
       const [took, heldUp] = [performance.now() - since, delays.max / 1e6].map(Math.round)
       console.log(

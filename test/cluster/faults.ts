@@ -4,7 +4,7 @@ import { readdirSync, rmSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import { accepts, leadersSetting } from '../support/broker.ts'
+import { accepts, clusterLeaders } from '../support/broker.ts'
 import { pause } from '../support/wait.ts'
 import type { TestCluster, TestNode } from './cluster.ts'
 import type { Load } from './load.ts'
@@ -156,7 +156,7 @@ export const machineFaults: Readonly<Record<string, Fault>> = {
     closePort(shutOut, victim)
     if (leads) await untilPaused(cluster, shutOut)
     // With several leaders, the lead of any group may move meanwhile, and make another node pause.
-    await load.flows(leadersSetting.length === 0 ? [victim, third] : [third])
+    await load.flows(clusterLeaders === 1 ? [victim, third] : [third])
     heal(cluster.nodes)
   },
   missingRoute: async ({ cluster, victim, others }) => {

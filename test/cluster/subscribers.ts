@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { crc32 } from 'node:zlib'
 import type { MqttClient, Packet } from 'mqtt'
 import mqtt from 'mqtt'
-import { leadersSetting } from '../support/broker.ts'
+import { clusterLeaders } from '../support/broker.ts'
 import { describePacket } from '../support/qos2-session.ts'
 import { Command, text, u8, u16, u32 } from '../support/stream-peer.ts'
 import { pause } from '../support/wait.ts'
@@ -65,7 +65,7 @@ export const subscribers: Readonly<Record<string, Subscriber>> = {
     const take = gapFinder(report)
     const reportDeletion = () => report(`its queue was deleted at ${new Date().toISOString()}`)
     const onCancel = (): void => {
-      if (leadersSetting.length === 0) return reportDeletion()
+      if (clusterLeaders === 1) return reportDeletion()
       // With several leaders, that of the queue can cancel the consumer before the registry closes the connection.
       channel.assertQueue('', { exclusive: true }).then(reportDeletion, () => {})
     }

@@ -115,10 +115,9 @@ export function startWarren(options: StartOptions = {}): Promise<Broker> {
 /** Set by `.ci/nightly follower`: each broker is a cluster, whose clients connect to a follower. */
 export const throughCluster: boolean = process.env['WARREN_TEST_CLUSTER'] !== undefined
 
-/** With CLUSTER_LEADERS=3, each cluster of a test has so many groups of shards. */
+/** Most tests of clusters speak of one leader. With CLUSTER_LEADERS=3, their clusters have so many groups of shards. */
 export const clusterLeaders: number = Number(process.env['CLUSTER_LEADERS'] ?? 1)
-export const leadersSetting: readonly string[] =
-  clusterLeaders > 1 ? [`cluster.leaders=${clusterLeaders}`] : []
+export const leadersSetting: readonly string[] = [`cluster.leaders=${clusterLeaders}`]
 
 async function startFollower(options: StartOptions): Promise<Broker> {
   const folder = options.dataDir ?? (await mkdtemp(join(tmpdir(), 'warren-test-')))

@@ -1,8 +1,7 @@
-// A feed in NATS JetStream. Its two streams are on the disks of all servers, and JetStream answers an
+// A feed in NATS JetStream. Its two streams are on the servers of its group's holders, and JetStream answers an
 // append when a majority has synced it (`sync_interval: always`, see nats-server.ts).
 
 import { setTimeout as delay } from 'node:timers/promises'
-import { clusterSize } from '../../../shared/cluster.ts'
 import type { FeedBlock } from '../../store/format/feed-record.ts'
 import { parseRecord } from '../../store/format/feed-record.ts'
 import type { AppendAnswer, Feed, FeedNotice, FeedStream, StoredRecord } from '../rules/feed.ts'
@@ -12,19 +11,19 @@ import { NatsConnection } from './nats-connection.ts'
 import type { NatsMessage } from './nats-reader.ts'
 import { jsonOf, NatsRequests } from './nats-requests.ts'
 import type { ServerState, StreamInfo } from './server-state.ts'
-import { canTakeLead, stateIn, worstState } from './server-state.ts'
+import { canTakeLead, serversOf, stateIn, worstState } from './server-state.ts'
+import { createStream, streamInfo, streamNames } from './stream-placement.ts'
 
 const slowStartMs = 15_000
 const retryMs = 50
-const adminMs = 1000
 /** For about so long after a takeover has begun, nats-server may still route reads to the machine that has died. */
 const deadRouteMs = 3000
 
 export interface JetStreamParts {
   readonly login: NatsLogin
   readonly name: string
-  /** If it is given, missing streams are created with so many replicas. */
-  readonly replicas: number | undefined
+  /** Missing streams are created, on the servers of the members. */
+  readonly mayCreate: boolean
   /** Called now and then while the server cannot be reached, or the streams cannot be created. */
   readonly onSlowStart: (reason: string) => void
   readonly salt: number
@@ -60,26 +59,14 @@ class JetStream implements FeedStream {
     this.consent = consent
   }
 
-  /** Creates or updates the stream. Returns the reason if that did not work. */
-  async configure(verb: 'CREATE' | 'UPDATE', replicas: number): Promise<string | undefined> {
-    const config = {
-      name: this.name,
-      subjects: [this.name],
-      storage: 'file',
-      retention: 'limits',
-      discard: 'new',
-      num_replicas: replicas,
-      allow_direct: true,
-    }
-    const subject = `$JS.API.STREAM.${verb}.${this.name}`
-    const answer = await this.requests.send(subject, JSON.stringify(config), { ms: adminMs })
-    if (answer === undefined) return 'the nats-servers have no leader'
-    return jsonOf<StreamAnswer>(answer).error?.description
+  /** Returns the reason if that did not work. */
+  async createIfMissing(servers: readonly number[]): Promise<string | undefined> {
+    if ((await this.info()).state !== undefined) return undefined
+    return createStream(this.requests, this.name, servers)
   }
 
-  async info(): Promise<StreamInfo> {
-    const answer = await this.requests.send(`$JS.API.STREAM.INFO.${this.name}`, '', { ms: adminMs })
-    return answer === undefined ? {} : jsonOf(answer)
+  info(): Promise<StreamInfo> {
+    return streamInfo(this.requests, this.name)
   }
 
   /** How much the stream would hold without compression, as far as this process has appended to it. */
@@ -148,7 +135,9 @@ export class JetStreamFeed implements Feed {
   static async open(parts: JetStreamParts): Promise<JetStreamFeed> {
     const feed = new JetStreamFeed(parts)
     await retry(parts, () => feed.connection.awaitOpen(slowStartMs))
-    await Promise.all(feed.streams.map((stream) => createStream(stream, parts)))
+    const create = (stream: JetStream) =>
+      retry(parts, () => stream.createIfMissing(parts.members()))
+    if (parts.mayCreate) await Promise.all(feed.streams.map(create))
     feed.subscribe(parts)
     return feed
   }
@@ -159,8 +148,8 @@ export class JetStreamFeed implements Feed {
     this.acceptsCompression = acceptsCompression
     this.notices = `${name}-notices`
     const requests = new NatsRequests(this.connection)
-    this.streams = ['a', 'b'].map(
-      (each) => new JetStream(requests, `${name}-${each}`, salt, this.consent),
+    this.streams = streamNames(name).map(
+      (each) => new JetStream(requests, each, salt, this.consent),
     )
   }
 
@@ -195,40 +184,23 @@ export class JetStreamFeed implements Feed {
   async placeLeaders(servers: readonly string[]): Promise<number> {
     const infos = await Promise.all(this.streams.map((stream) => stream.info()))
     const leaders = infos.map(({ cluster }) => cluster?.leader)
-    const wanted = servers.slice(0, 2)
+    // The server of a replica that comes or goes may not have the streams.
+    const wanted = servers
+      .filter((server) => infos.every((info) => serversOf(info).includes(server)))
+      .slice(0, 2)
+    const isMoving = infos.some(({ cluster }) => cluster?.desired !== undefined)
     const free = wanted.find((server) => !leaders.includes(server))
     const misplaced = leaders.findIndex(
       (leader, i) => !wanted.includes(leader ?? '') || leaders.indexOf(leader) < i,
     )
     const info = infos[misplaced]
-    if (free && info && canTakeLead(info, free) && leaders.every(Boolean)) {
+    if (free && info && canTakeLead(info, free) && leaders.every(Boolean) && !isMoving) {
       await this.streams[misplaced]?.moveLeader(free)
     }
     return this.streams.reduce(
       (sum, stream, i) => sum + stream.uncompressedBytes(infos[i] ?? {}),
       0,
     )
-  }
-
-  /**
-   * Takes a step towards one replica on each of `servers`, after all others were removed from JetStream.
-   * Returns what is missing, if anything.
-   */
-  async resize(servers: readonly string[]): Promise<string | undefined> {
-    // With two servers, the third replica is left open, and JetStream gives it to the next one that comes.
-    const replicas = Math.max(clusterSize.min, servers.length)
-    for (const stream of this.streams) {
-      const { config, cluster } = await stream.info()
-      if (config === undefined || !cluster?.leader) return 'a stream has no leader'
-      const names = [cluster.leader, ...(cluster.replicas ?? []).map(({ name }) => name)]
-      const state = `a stream is on ${names.join(', ')}`
-      // JetStream would choose by itself which replica goes.
-      if (names.length > servers.length) return state
-      if (config.num_replicas !== replicas)
-        return (await stream.configure('UPDATE', replicas)) ?? state
-      if (names.length < servers.length) return state
-    }
-    return undefined
   }
 
   /** How well a server takes part in the worse of the two streams. */
@@ -238,6 +210,10 @@ export class JetStreamFeed implements Feed {
       this.streams.map(async (stream) => stateIn(await stream.info(), server, upMs)),
     )
     return worstState(states)
+  }
+
+  close(): void {
+    this.connection.close()
   }
 
   tell(notice: FeedNotice): void {
@@ -257,14 +233,6 @@ function noticeOf(message: NatsMessage): SentNotice | undefined {
   } catch {
     return undefined
   }
-}
-
-async function createStream(stream: JetStream, parts: JetStreamParts): Promise<void> {
-  const { replicas } = parts
-  if (replicas === undefined) return
-  await retry(parts, async () =>
-    (await stream.info()).state === undefined ? stream.configure('CREATE', replicas) : undefined,
-  )
 }
 
 /** Repeats `attempt` for as long as it returns a reason why it has failed. */

@@ -23,6 +23,7 @@ import type { NatsLogin } from './nats-connection.ts'
 import { payloadBytesMax } from './nats-reader.ts'
 import { checkNatsServer } from './nats-version.ts'
 import { serversStartedWith } from './orphaned-server.ts'
+import { serverTag } from './stream-placement.ts'
 
 /** The server is started at most once in this time. */
 const restartMs = 1000
@@ -38,6 +39,8 @@ export interface NatsServerParts {
   readonly folder: string
   /** Unique among the servers. */
   readonly name: string
+  /** That of its node, by which streams are placed. */
+  readonly number: number
   /** Where it takes clients. */
   readonly host: string
   readonly port: number
@@ -340,6 +343,7 @@ function configOf(
   {
     folder,
     name,
+    number,
     host,
     port,
     routeAddress,
@@ -356,7 +360,7 @@ function configOf(
   return {
     server_name: name,
     // So the file tells which version runs, also after its program was replaced.
-    server_tags: [`version:${version}`],
+    server_tags: [`version:${version}`, serverTag(number)],
     listen: `${host}:${port}`,
     authorization: { users: [{ user, password }], timeout: authorization.timeout },
     accounts: { $SYS: { users: [{ user: systemUser, password }] } },

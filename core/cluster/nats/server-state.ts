@@ -1,12 +1,18 @@
 // What JetStream says of a stream, and what follows from it for its servers.
 
 export interface StreamInfo {
-  readonly config?: { readonly num_replicas: number }
+  readonly config?: { readonly num_replicas: number; readonly placement?: Placement }
   readonly state?: { readonly bytes: number; readonly first_seq: number }
   readonly cluster?: {
     readonly leader?: string
     readonly replicas?: readonly ReplicaInfo[]
+    /** It is there while the stream moves or changes its size. */
+    readonly desired?: { readonly replicas?: readonly Pick<ReplicaInfo, 'name' | 'offline'>[] }
   }
+}
+
+export interface Placement {
+  readonly tags: readonly string[]
 }
 
 interface ReplicaInfo {
@@ -15,12 +21,20 @@ interface ReplicaInfo {
   readonly active: number
   readonly current?: boolean
   readonly lag?: number
+  readonly offline?: boolean
 }
 
 /** `silent`: the stream has no leader that hears the server. */
 export type ServerState = 'current' | 'behind' | 'silent'
 
 const silentMs = 3000
+
+export function serversOf({ cluster }: StreamInfo): string[] {
+  return [
+    ...(cluster?.leader ? [cluster.leader] : []),
+    ...(cluster?.replicas ?? []).map(({ name }) => name),
+  ]
+}
 
 /** The server is known to run for `upMs`. What was heard before may be from an earlier process. */
 export function stateIn({ cluster }: StreamInfo, server: string, upMs: number): ServerState {

@@ -18,9 +18,9 @@ export interface BrokerStart {
   readonly group: number
   readonly loaded: LoadedConfig
   readonly listening: readonly ListeningAddress[]
-  /** The replicas of its group, and of the one that has the facts of the cluster. */
+  /** The data directory of the node, and in it the replica of its group. */
+  readonly dataDir: string
   readonly replica: string
-  readonly registryReplica: string
   /** The memory of a BrokerMemory. */
   readonly memory: SharedArrayBuffer
   /** Each connection to the thread begins with this, and a BrokerPurpose follows. */

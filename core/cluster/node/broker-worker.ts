@@ -11,14 +11,19 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { MessageChannel, parentPort, setEnvironmentData, workerData } from 'node:worker_threads'
 import { assert } from '../../../shared/assert.ts'
-import { loopbackKeyMs, lowFollowers, shortageOfMajority } from '../../../shared/cluster.ts'
+import {
+  holdersAmong,
+  loopbackKeyMs,
+  lowFollowers,
+  shortageOfMajority,
+} from '../../../shared/cluster.ts'
 import { createLog } from '../../../shared/log.ts'
 import { registryGroup } from '../../../shared/placement.ts'
 import { reportDirectory, runNode } from '../../node/supervisor/node.ts'
 import type { Supervisor } from '../../node/supervisor/supervisor.ts'
 import { listenAsOwner } from '../../store/files/directory-lock.ts'
 import { isNoSpace, nodeDisk, placeMark } from '../../store/files/disk.ts'
-import { replicaFiles, rowsFile, shardFolder } from '../../store/files/layout.ts'
+import { replicaFiles, replicaFolder, rowsFile, shardFolder } from '../../store/files/layout.ts'
 import type { DataDirectory } from '../../store/files/node-directory.ts'
 import { cleanStop, newFacts } from '../../store/files/node-directory.ts'
 import type { Handover } from '../../store/files/thread-storage.ts'
@@ -30,6 +35,7 @@ import { openReplicatedDisk } from '../replica/replicated-storage.ts'
 import { checkRequiredFiles, markRequiredFiles } from '../replica/required-files.ts'
 import { StartSignal } from '../replica/start-signal.ts'
 import type { MemberList } from '../rules/member-list.ts'
+import type { ClusterFacts } from '../rules/membership.ts'
 import type {
   Activation,
   BrokerMail,
@@ -38,10 +44,10 @@ import type {
   BrokerStart,
 } from './broker-mail.ts'
 import { BrokerMemory } from './broker-memory.ts'
-import type { ClusterFacts } from './cluster-directory.ts'
 import {
   admitRegistry,
   factsFile,
+  knownFacts,
   membersFile,
   readClusterFacts,
   readCommittedMembers,
@@ -57,7 +63,7 @@ const noRoomMs = 1000
 assert(parentPort !== null, 'the broker of a leader runs in a worker thread')
 const main = parentPort
 const start = workerData as BrokerStart
-const { loaded, listening, group, replica, registryReplica, replication } = start
+const { loaded, listening, group, dataDir, replica, replication } = start
 const groups = loaded.config['cluster.leaders']
 
 setEnvironmentData(replicationKey, replication)
@@ -135,7 +141,7 @@ async function prepareThreads(facts: ClusterFacts): Promise<void> {
   if (signal.isGiven) return
   signal.beginPreloading()
   if (group !== registryGroup) {
-    const file = rowsFile(replicaFiles(registryReplica), 'metadata')
+    const file = rowsFile(replicaFiles(replicaFolder(dataDir)), 'metadata')
     void preloadFromRegistry(file, new PreloadChannel(replication.channel, signal), preload.signal)
   }
   while (signal.preloadedShards < shards.length && !signal.isGiven) await delay(5)
@@ -215,7 +221,7 @@ function onMail(mail: BrokerMail, supervisor: Supervisor): void {
   else if (mail.mail === 'members') {
     const { alarms } = supervisor
     alarms.lowNodes = lowFollowers(mail.members)
-    alarms.setDiskShortageInCluster(shortageOfMajority(mail.members))
+    alarms.setDiskShortageInCluster(shortageOfMajority(holdersAmong(mail.members, group)))
     // The gateway of each node hears the alarms of all leaders, but those beside the registry do not.
     if (group === registryGroup)
       alarms.setMemoryHighInCluster(mail.members.some((member) => member.isMemoryHigh))
@@ -235,7 +241,7 @@ function commitMembers(list: MemberList): void {
 }
 
 function readFacts(): ClusterFacts | undefined {
-  const facts = readClusterFacts(registryReplica)
+  const facts = group === registryGroup ? readClusterFacts(replica) : knownFacts(dataDir)
   if (facts === undefined || facts.format <= newFacts(facts.shards).format) return facts
   throw new Error(`the data was written by Warren ${facts.version}, which is too new for this node`)
 }

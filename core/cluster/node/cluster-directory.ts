@@ -1,10 +1,10 @@
 // The data directory of a cluster node:
 //
-//   cluster.json   the name of this node, and the latest member list that it knows
+//   cluster.json   the name of this node, the latest member list that it knows, and the facts of the cluster
 //   lock           see core/store/files/directory-lock.ts
 //   local-token    see gateways/http/local-token.ts
-//   replica/       this node's copy of the broker's files (core/cluster/replica/replica.ts)
-//   replica-N/     the same for each further group of shards
+//   replica/       this node's copy of the first group of shards, if it holds that (core/cluster/replica/replica.ts)
+//   replica-N/     the same for each further group
 //   nats/          configuration, log and data of nats-server
 //   scratch/       temporary files, which are removed at each start
 
@@ -21,15 +21,16 @@ import {
   replicaFolder,
   scratchFolder,
 } from '../../store/files/layout.ts'
-import type { NodeFacts } from '../../store/files/node-directory.ts'
 import {
   DataDirectoryError,
   requireLock,
   unusableDirectory,
 } from '../../store/files/node-directory.ts'
+import { readCheckpoint } from '../replica/checkpoint.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
-import type { MemberList } from '../rules/member-list.ts'
-import { findNode, namesOf } from '../rules/member-list.ts'
+import type { MemberList, StoredList } from '../rules/member-list.ts'
+import { findNode, fromStored, namesOf } from '../rules/member-list.ts'
+import type { ClusterFacts } from '../rules/membership.ts'
 import type { ClusterPlan, Seeds } from './cluster-plan.ts'
 
 export interface ClusterDirectory {
@@ -37,13 +38,6 @@ export interface ClusterDirectory {
   readonly replica: string
   readonly nats: string
   readonly scratch: string
-}
-
-/** The content of `node.json` among the replicated files. The first leader writes it. */
-export interface ClusterFacts extends NodeFacts {
-  readonly clusterId: string
-  /** `cluster.leaders`. */
-  readonly groups: number
 }
 
 /** Opens or creates the directory, and locks it until the process ends. Throws if it cannot be used. */
@@ -89,13 +83,18 @@ export function readClusterFacts(replica: string): ClusterFacts | undefined {
   return readJson(factsFile(replica))
 }
 
-/** Throws if the data was written with another number of groups. */
-export function checkGroups({ path, replica }: ClusterDirectory, groups: number): void {
-  const stored = readClusterFacts(replica)?.groups ?? groups
-  if (stored === groups) return
-  throw new Error(
-    `data directory ${path} is that of a cluster with cluster.leaders = ${stored}: for ${groups}, restore a backup with that setting`,
+/** As this node knows them. One that does not hold the registry's group keeps a copy in its own file. */
+export function knownFacts(dataDir: string): ClusterFacts | undefined {
+  return (
+    readClusterFacts(replicaFolder(dataDir)) ??
+    readJson<StoredIdentity>(clusterFile(dataDir))?.facts
   )
+}
+
+/** The groups of which the directory has a replica with data. */
+export function storedGroups(dataDir: string): number[] {
+  const groups = Array.from({ length: knownFacts(dataDir)?.groups ?? 0 }, (_, group) => group)
+  return groups.filter((group) => readCheckpoint(replicaFolder(dataDir, group)).all.id.epoch > 0)
 }
 
 /**
@@ -120,23 +119,39 @@ export function membersFile(replica: string): string {
 }
 
 export function readCommittedMembers(replica: string): MemberList | undefined {
-  return readJson(membersFile(replica))
+  const list = readJson<StoredList>(membersFile(replica))
+  return list && fromStored(list, readClusterFacts(replica)?.groups ?? 1)
 }
 
 type Identity = Pick<ClusterPlan, 'own' | 'members'>
 
+interface StoredIdentity {
+  readonly node: string
+  readonly members: StoredList
+  readonly facts?: ClusterFacts | undefined
+}
+
 /** Release 7c31f837 does not start without `nodes`, which is written for a way back to it. */
-export function writeIdentity(path: string, { own, members }: Identity): void {
-  const text = JSON.stringify({ node: own.name, nodes: namesOf(members), members })
+export function writeIdentity(
+  path: string,
+  { own, members }: Identity,
+  facts?: ClusterFacts,
+): void {
+  const text = JSON.stringify({ node: own.name, nodes: namesOf(members), members, facts })
   replaceFile(nodeDisk, clusterFile(path), Buffer.from(`${text}\n`))
   nodeDisk.syncFolder(path)
 }
 
 /** Undefined before the node has become a member. Throws if the directory does not fit the settings. */
-export function readIdentity(path: string, seeds: Seeds | undefined): Identity | undefined {
-  const stored = readJson<{ node: string; members: MemberList }>(clusterFile(path))
+export function readIdentity(
+  path: string,
+  seeds: Seeds | undefined,
+  groups = 1,
+): Identity | undefined {
+  const stored = readJson<StoredIdentity>(clusterFile(path))
   if (stored === undefined) return undefined
-  const { node, members } = stored
+  const { node } = stored
+  const members = fromStored(stored.members, knownFacts(path)?.groups ?? groups)
   const owner = `data directory ${path} is that of ${node}`
   const own = findNode(members, node)
   if (own === undefined)

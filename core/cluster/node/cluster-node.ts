@@ -10,11 +10,12 @@ import type { LogLine } from '../../../shared/bus/mail.ts'
 import { setWallOffset } from '../../../shared/bus/wall-clock.ts'
 import type {
   ClusterMember,
+  LeaderMove,
   NodeAction,
   ProcessFacts,
   SettingDigests,
 } from '../../../shared/cluster.ts'
-import { actionRefusal, leaderMoves } from '../../../shared/cluster.ts'
+import { actionRefusal, movesTo } from '../../../shared/cluster.ts'
 import type { ListeningAddress } from '../../../shared/listening-address.ts'
 import type { ErrorFields, Log } from '../../../shared/log.ts'
 import { createLog } from '../../../shared/log.ts'
@@ -23,28 +24,34 @@ import { groupOfShard, registryGroup, registryShard } from '../../../shared/plac
 import { residentBytes } from '../../../shared/system/resident-bytes.ts'
 import { warrenVersion } from '../../../shared/version.ts'
 import type { LoadedConfig } from '../../node/config/load.ts'
+import { isSet } from '../../node/config/resolution.ts'
 import type { NodeControl } from '../../node/supervisor/node-control.ts'
 import { until } from '../../node/supervisor/until.ts'
 import { replicaFolder } from '../../store/files/layout.ts'
 import type { Survivors } from '../../store/files/thread-storage.ts'
+import { feedStart } from '../../store/format/feed-record.ts'
 import type { NatsServer, NatsServerParts } from '../nats/nats-server.ts'
+import { removeServers } from '../nats/server-removal.ts'
+import { feedName, placeFeed } from '../nats/stream-placement.ts'
 import type { ClusterClock } from '../rules/cluster-clock.ts'
 import type { MemberList, NodeAddress } from '../rules/member-list.ts'
-import { findNode, namesOf } from '../rules/member-list.ts'
-import type { NodeFacts, NodeStatus } from '../rules/membership.ts'
+import { describeChange, findNode, namesOf } from '../rules/member-list.ts'
+import type { ClusterFacts, NodeFacts, NodeStatus } from '../rules/membership.ts'
 import { BrokerMemory } from './broker-memory.ts'
 import type { CertificateWatch } from './certificate-watch.ts'
 import type { ClientService } from './client-service.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
-import { readClusterFacts, writeIdentity } from './cluster-directory.ts'
+import { knownFacts, readClusterFacts, writeIdentity } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { ConditionTimer } from './condition-timer.ts'
 import type { MembersAnswer } from './formation.ts'
 import { readFrame, writeFrame } from './frames.ts'
 import { FreeSpaceWatch } from './free-space-watch.ts'
+import { LeaderSpread } from './leader-spread.ts'
+import type { Leadership } from './leadership.ts'
 import { LogForwarder } from './log-forwarder.ts'
 import { MemberChanges } from './member-changes.ts'
-import { joinViews } from './member-views.ts'
+import { withGroups } from './member-views.ts'
 import type { LinkRequest, NodeLinks } from './node-links.ts'
 import type { PeerLeaders } from './other-leaders.ts'
 import { Pings } from './pings.ts'
@@ -89,7 +96,7 @@ const otherLeaderMs = 8000
 export class ClusterNode {
   readonly leaders: PeerLeaders = {
     connect: (group, name) => this.group(group).openUplink(name),
-    position: (group) => this.group(group).replication.position,
+    position: (group) => this.group(group).held?.replication.position ?? feedStart,
     openPeer: (group, request) => this.group(group).openPeer(request),
     closeAfter: (group, epoch, link) => this.group(group).closeAfter(epoch, link),
   }
@@ -99,6 +106,7 @@ export class ClusterNode {
   private readonly first: ShardGroup
   private readonly pings: Pings
   private readonly changes: MemberChanges
+  private readonly spread: LeaderSpread = new LeaderSpread()
   private readonly server: ServerKeeper
   private readonly leaderless: ConditionTimer = new ConditionTimer()
   private readonly shutOut: ConditionTimer = new ConditionTimer()
@@ -107,11 +115,13 @@ export class ClusterNode {
   private readonly logForwarder: LogForwarder = new LogForwarder((lines) => this.forwardLog(lines))
   private readonly processors: number = availableParallelism()
   private readonly settings: SettingDigests
+  private readonly askedReplicas: number | undefined
   private resident = { bytes: 0, at: Number.NEGATIVE_INFINITY }
-  private knownId: string | undefined
+  private cluster: ClusterFacts | undefined
   private paused = true
   private hasServed = false
   private drained = false
+  private isFavoured = false
   private stopping = false
   private takesClients = false
   private announced = ''
@@ -120,14 +130,25 @@ export class ClusterNode {
     const length = parts.loaded.config['cluster.leaders']
     this.parts = parts
     this.settings = digestSettings(parts.loaded.config)
+    if (isSet(parts.loaded.lines, 'cluster.replicas'))
+      this.askedReplicas = Number(parts.loaded.config['cluster.replicas'])
+    this.cluster = knownFacts(parts.directory.path)
     this.groups = Array.from({ length }, (_, group) => this.createGroup(group))
     this.first = this.group(registryGroup)
-    const replications = this.groups.map(({ replication }) => replication)
     const { membership } = this.first
-    this.changes = new MemberChanges({ ...parts, replications })
+    this.changes = new MemberChanges({
+      ...parts,
+      heard: (now) => [this.facts(now), ...membership.alive(now)],
+      describeNodes: (now) => this.describeMembers(now),
+      describeHolders: (group, now) => this.group(group).describeHolders(now),
+      commit: (list) => this.first.broker?.post({ mail: 'commitMembers', list }),
+      handOver: (group, leader) => this.tell(leader, { purpose: 'handOver', group }),
+      removeServers: (names) => removeServers(parts.nats, names),
+      placeFeed: (group, on) => placeFeed(this.server.requests, feedName(group), on),
+    })
     this.server = new ServerKeeper({
       ...parts,
-      replications,
+      groups: this.groups,
       membership,
       freeSpace: this.freeSpace,
     })
@@ -137,9 +158,7 @@ export class ClusterNode {
       memberships: this.groups.map((group) => group.membership),
       status: () => this.first.status(performance.now()),
       otherGroups: () => this.groups.slice(1).map((group) => group.ownStatus(performance.now())),
-      onStatus: ({ clusterId, members }: NodeStatus) => {
-        if ((this.clusterId() ?? clusterId) === clusterId) this.adopt(members)
-      },
+      onStatus: (status) => this.learnFrom(status),
       onNews: this.onChange,
     })
   }
@@ -161,7 +180,7 @@ export class ClusterNode {
       memory: this.memory,
       addressOf: (name) => this.addressOf(name),
       facts: (now) => this.facts(now),
-      clusterId: () => this.clusterId(),
+      cluster: () => this.cluster,
       problem: (now) => this.problem(group, now),
       whyPaused: () => (this.paused ? this.whyPaused() : undefined),
       hasServed: () => this.hasServed,
@@ -169,11 +188,11 @@ export class ClusterNode {
       describeMembers: (now) =>
         group === registryGroup
           ? this.describeMembers(now)
-          : this.group(group).describeMembers(now),
-      describeGroup: (now) => this.group(group).describeMembers(now),
+          : this.group(group).describeHolders(now),
+      describeGroup: (now) => this.group(group).describeHolders(now),
       handOversTo: (name, now) =>
-        this.groups.filter(({ leadership }) => leadership.successor(now) === name).length,
-      onMaintenance: (now) => group === registryGroup && void this.changes.resizeFeeds(now),
+        this.leaderships.filter((each) => each.successor(now) === name).length,
+      onMaintenance: (now) => group === registryGroup && this.maintain(now),
       onChange: this.onChange,
       onClaim: () => this.dropUnheard(),
       onAction: (action, node) => this.act(action, node),
@@ -190,19 +209,23 @@ export class ClusterNode {
     return this.groups[number] as ShardGroup
   }
 
+  private get leaderships(): Leadership[] {
+    return this.groups.flatMap(({ held }) => held?.leadership ?? [])
+  }
+
   /** Resolves when the node follows the feeds, which may take until the other nodes are started. */
   async start(): Promise<void> {
     this.pings.start()
     void this.freeSpace.watch(this.parts.directory.path, () => this.parts.control.live.diskLimit)
     setInterval(() => this.update(), updateMs)
     void this.server.watch()
-    await Promise.all(this.groups.map(({ replication }) => replication.start()))
+    await Promise.all(this.groups.map((group) => group.start()))
   }
 
   /** Resolves when nats-server may start. With the data of another cluster, it could overwrite that of this one. */
   async awaitOwnCluster(): Promise<void> {
     const { membership } = this.first
-    const id = this.clusterId()
+    const id = this.cluster?.clusterId
     const { log, onFatal, plan } = this.parts
     if (id === undefined) return
     log.info('nats-server is started when this node hears a majority of its cluster')
@@ -210,7 +233,7 @@ export class ClusterNode {
     while (!membership.isMajorityOf(id, performance.now())) {
       const others = membership
         .alive(performance.now())
-        .filter(({ clusterId = id }) => clusterId !== id)
+        .filter(({ cluster }) => (cluster?.clusterId ?? id) !== id)
       const text = `the data of this node is from another cluster than that of ${others.map(({ name }) => name).join(', ')}`
       if (others.length > plan.members.nodes.length / 2)
         onFatal(`${text}: check its data directory`)
@@ -227,10 +250,10 @@ export class ClusterNode {
     this.update()
     const together = delay(togetherMs)
     // A takeover that is broken off counts as a crash.
-    await until(() => !groups.some(({ leadership }) => leadership.isTakingOver), ownTakeoverMs)
+    await until(() => !this.leaderships.some(({ isTakingOver }) => isTakingOver), ownTakeoverMs)
     await this.parts.service.close('shutdown')
-    for (const { leadership } of groups) leadership.handOver(reason)
-    while (groups.some(({ leadership }) => leadership.broker !== undefined)) await delay(5)
+    for (const leadership of this.leaderships) leadership.handOver(reason)
+    while (groups.some(({ broker }) => broker !== undefined)) await delay(5)
     this.update()
     await together
     // A leader needs a majority in order to commit that it has stopped in order.
@@ -242,14 +265,17 @@ export class ClusterNode {
 
   /** The requests of a takeover would have to be repeated if a nats-server left in the middle of it. */
   private async leave(group: ShardGroup): Promise<void> {
-    const { leadership, membership, replication } = group
+    if (group.held === undefined) return
+    const { leadership, replication } = group.held
     if (leadership.successor(performance.now()) !== undefined) {
       const deadline = performance.now() + takeoverWaitMs
       while (!group.claimant(performance.now())?.serving && performance.now() < deadline)
         await delay(20)
       await delay(restoreMs)
     }
-    const others = membership.alive(performance.now()).filter(({ problem }) => !problem)
+    const others = group.membership
+      .aliveHolders(performance.now())
+      .filter(({ problem }) => !problem)
     await replication.maintain(
       others.map(({ name }) => name),
       Number.POSITIVE_INFINITY,
@@ -260,13 +286,13 @@ export class ClusterNode {
   /** Makes the listeners that run on this node read their certificates again. */
   reload(): void {
     this.reloadGatewayTls()
-    for (const { leadership } of this.groups)
-      if (leadership.broker?.state === 'serving') leadership.broker.post({ mail: 'reload' })
+    for (const { broker } of this.groups)
+      if (broker?.state === 'serving') broker.post({ mail: 'reload' })
   }
 
   /** An operator has changed the settings of this node. */
   setLive(): void {
-    for (const { leadership } of this.groups) leadership.broker?.updateSettings()
+    for (const { broker } of this.groups) broker?.updateSettings()
   }
 
   publishLog(line: Omit<LogLine, 'node'>): void {
@@ -281,7 +307,7 @@ export class ClusterNode {
   }
 
   private onLogLines(lines: readonly LogLine[]): void {
-    const { broker } = this.first.leadership
+    const { broker } = this.first
     if (broker?.state === 'serving')
       broker.post({ mail: 'tellShard', shard: registryShard, told: { mail: 'logLines', lines } })
   }
@@ -305,7 +331,7 @@ export class ClusterNode {
 
   /** See RunningNode. Only the leader of the registry takes commands this way. */
   async admin<K extends CommandName>(command: CommandOf<K>): Promise<CommandAnswer<K>> {
-    const { broker } = this.first.leadership
+    const { broker } = this.first
     if (broker?.state !== 'serving') throw new Error('this node does not lead')
     return broker.ask((port) => ({ mail: 'admin', command, port }))
   }
@@ -346,6 +372,9 @@ export class ClusterNode {
     } else if (request.purpose === 'drain') {
       this.drained = request.drained
       socket.destroySoon()
+    } else if (request.purpose === 'favour') {
+      this.isFavoured = request.isFavoured
+      socket.destroySoon()
     } else if (request.purpose === 'control') {
       await writeFrame(socket, await this.parts.control.carryOut(request.request))
       socket.destroySoon()
@@ -369,24 +398,42 @@ export class ClusterNode {
     return node
   }
 
-  private clusterId(): string | undefined {
-    this.knownId ??= readClusterFacts(this.parts.directory.replica)?.clusterId
-    return this.knownId
+  private learnFrom({ cluster, members, epoch, position }: NodeStatus): void {
+    // A node that only claims the lead may have the data of another cluster.
+    if (this.cluster === undefined && epoch > 0 && position.epoch === epoch)
+      this.learnFacts(cluster)
+    if (this.cluster === undefined || this.cluster.clusterId === cluster?.clusterId)
+      this.adopt(members)
+  }
+
+  private learnFacts(facts: ClusterFacts | undefined): void {
+    if (facts === undefined) return
+    this.cluster = facts
+    this.storeIdentity()
+    this.pings.sendNow()
   }
 
   private adopt(members: MemberList): void {
-    const { plan, directory, log, onMembers, onFatal } = this.parts
-    if (members.version <= plan.members.version || this.stopping) return
+    const { plan, log, onMembers } = this.parts
+    const before = plan.members
+    if (members.version <= before.version || this.stopping) return
     plan.members = members
-    log.info(`the members are now ${namesOf(members)}`)
-    for (const { membership } of this.groups)
-      membership.setMembers(members.nodes.map(({ name }) => name))
+    for (const line of describeChange(before, members)) log.info(line)
+    // The list is stored first, so that no restart finds a replica gone which the node believes to hold.
+    this.storeIdentity(() => {
+      for (const group of this.groups) group.onMembers()
+      if (namesOf(members) !== namesOf(before)) onMembers()
+    })
     this.pings.start()
     this.pings.sendNow()
     this.onChange()
+  }
+
+  private storeIdentity(then?: () => void): void {
+    const { plan, directory, onFatal } = this.parts
     try {
-      writeIdentity(directory.path, plan)
-      onMembers()
+      writeIdentity(directory.path, plan, this.cluster)
+      then?.()
     } catch (error) {
       onFatal(`the list of members cannot be stored: ${(error as Error).message}`)
     }
@@ -394,10 +441,19 @@ export class ClusterNode {
 
   private describeMembers(now: number): ClusterMember[] {
     const { changes, parts } = this
-    const own = { waiting: changes.waiting(now), isResizing: changes.isResizing }
-    return joinViews(this.groups.map((group) => group.describeMembers(now))).map((member) =>
-      member.name === parts.plan.own.name ? { ...member, ...own } : member,
-    )
+    const own = { waiting: changes.waiting(now), resizing: changes.resizing }
+    const views = this.groups.map((group) => group.describeHolders(now))
+    return this.first
+      .describeNodes(now)
+      .map((node) => withGroups(node, views, parts.plan.members))
+      .map((member) => (member.name === parts.plan.own.name ? { ...member, ...own } : member))
+  }
+
+  /** The leader of the registry calls this once a second. */
+  private maintain(now: number): void {
+    void this.changes.step(now)
+    const move = this.spread.look(this.describeMembers(now), now)
+    if (move !== undefined) this.moveLead(move)
   }
 
   /** Carries out what an operator has asked the leader of the registry for. */
@@ -409,13 +465,18 @@ export class ClusterNode {
       this.parts.log.warn(`the request to ${action} is not carried out: ${refusal}`)
     else if (action === 'drain' || action === 'revive')
       this.tell(node, { purpose: 'drain', drained: action === 'drain' })
-    else if (action === 'join' || action === 'leave') {
-      const list = this.changes.listAfter(action, node)
-      this.first.leadership.broker?.post({ mail: 'commitMembers', list })
-    } else {
-      for (const { group, from, to } of leaderMoves(members, action === 'lead' ? node : undefined))
-        this.tell(from, { purpose: 'handOver', group, to })
+    else if (action === 'join' || action === 'leave')
+      this.changes.begin(action, node, performance.now())
+    else {
+      for (const { name } of members.filter(({ role }) => role !== 'down'))
+        this.tell(name, { purpose: 'favour', isFavoured: action === 'lead' && name === node })
+      if (action === 'spread') this.spread.ask()
+      else for (const move of movesTo(members, node)) this.moveLead(move)
     }
+  }
+
+  private moveLead({ group, from, to }: LeaderMove): void {
+    this.tell(from, { purpose: 'handOver', group, to })
   }
 
   /** Sends a request that needs no answer to a node, which may be this one. */
@@ -454,9 +515,13 @@ export class ClusterNode {
     return {
       name: plan.own.name,
       members: plan.members,
+      cluster: this.cluster,
+      askedReplicas: this.askedReplicas,
+      nodeProblem: this.nodeProblem(now),
       drained: this.drained,
+      isFavoured: this.isFavoured,
       inService: service.isOpen,
-      leads: this.groups.filter(({ leadership }) => leadership.epoch > 0).length,
+      leads: this.leaderships.filter(({ epoch }) => epoch > 0).length,
       unreachable: this.first.membership.unreachable(now),
       unrouted: this.server.routes.unrouted,
       timeoutMs: plan.timeoutMs,
@@ -487,11 +552,17 @@ export class ClusterNode {
     }
   }
 
-  private problem(group: number, now: number): string | undefined {
-    if (this.stopping && this.group(group).leadership.broker === undefined) return 'it is stopping'
+  private nodeProblem(now: number): string | undefined {
     if (!this.first.membership.hasMajority(now)) return 'it is in a minority'
     if (this.first.membership.isUnreachable(now))
       return `the other nodes cannot connect to its port ${this.parts.plan.own.port}`
+    return this.parts.natsServer.isDiskStalled ? 'its disk has stalled' : this.server.problem()
+  }
+
+  private problem(group: number, now: number): string | undefined {
+    if (this.stopping && this.group(group).broker === undefined) return 'it is stopping'
+    const problem = this.nodeProblem(now)
+    if (problem !== undefined) return problem
     // All leaders have to reach each other. Of two that do not, the one with the higher group gives way.
     for (const lower of this.groups.slice(0, group)) {
       const leader = lower.unheardLeader(now)
@@ -499,7 +570,7 @@ export class ClusterNode {
       const name = lower.unreachableLeader(now)
       if (name !== undefined) return `it cannot connect to ${name}, which leads other shards`
     }
-    return this.parts.natsServer.isDiskStalled ? 'its disk has stalled' : this.server.problem()
+    return undefined
   }
 
   private unreachableLeader(now: number): string | undefined {
@@ -521,6 +592,7 @@ export class ClusterNode {
     const { clock } = this.parts
     const now = performance.now()
     setWallOffset(clock.offset())
+    if (this.cluster === undefined) this.learnFacts(readClusterFacts(this.parts.directory.replica))
     const statuses = groups.map((group) => group.update(now))
     clock.leader = statuses[registryGroup]?.leader ?? clock.leader
     const news = statuses

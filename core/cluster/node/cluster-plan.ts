@@ -12,6 +12,8 @@ import {
 } from '../../../shared/config/cluster-settings.ts'
 import type { Config } from '../../../shared/config/schema.ts'
 import { isThisMachine } from '../../node/config/cluster-problems.ts'
+import type { LoadedConfig } from '../../node/config/load.ts'
+import { isSet } from '../../node/config/resolution.ts'
 import type { MemberList, NodeAddress } from '../rules/member-list.ts'
 
 export interface ClusterPlan {
@@ -45,9 +47,17 @@ export function readSeeds(config: Config): Seeds | undefined {
   const names = listed.length === 0 && usesKubernetes(config) ? podsOf(config) : listed
   const nodes = names.map((text) => parseNode(text, config['cluster.port']))
   if (nodes.length < clusterSize.min || nodes.length > clusterSize.max) {
-    throw new Error(`a cluster has three to five nodes, but cluster.nodes names ${nodes.length}`)
+    throw new Error(
+      `a cluster has ${clusterSize.min} to ${clusterSize.max} nodes, but cluster.nodes names ${nodes.length}`,
+    )
   }
   return seedsOf(nodes, config['cluster.node'], ({ host }) => isThisMachine(host))
+}
+
+/** Unless `cluster.leaders` is set, each founder gets a group to lead. */
+export function groupsOfNewCluster({ config, lines }: LoadedConfig): number {
+  if (isSet(lines, 'cluster.leaders')) return config['cluster.leaders']
+  return configuredNodes(config).length || config['cluster_formation.target_cluster_size_hint']
 }
 
 /** Throws as long as DNS does not name this node. As in RabbitMQ, all names have the same part before the @. */

@@ -6,7 +6,7 @@ import { isInexact } from '../replica/checkpoint.ts'
 import { checkRequiredFiles } from '../replica/required-files.ts'
 import { forSingleNode, leaderLock } from './backup.ts'
 import { readClusterFacts } from './cluster-directory.ts'
-import { readSeeds } from './cluster-plan.ts'
+import { groupsOfNewCluster, readSeeds } from './cluster-plan.ts'
 import { restoreIntoCluster } from './restore.ts'
 import { runClusterNode } from './start.ts'
 import { tryCluster } from './try-cluster.ts'
@@ -16,7 +16,8 @@ export const clusterCommands: {
   readonly tryCluster: typeof tryCluster
   readonly restore: typeof restoreIntoCluster
   readonly readSeeds: typeof readSeeds
-} = { runClusterNode, tryCluster, restore: restoreIntoCluster, readSeeds }
+  readonly groupsOfNewCluster: typeof groupsOfNewCluster
+} = { runClusterNode, tryCluster, restore: restoreIntoCluster, readSeeds, groupsOfNewCluster }
 
 /** For `warren backup`. */
 export function backupSource(dataDir: string): ClusterSource {

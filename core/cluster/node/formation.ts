@@ -1,5 +1,6 @@
 // How a node with an empty data directory learns the members of its cluster. If any seed is a member already,
 // its list holds. A new cluster is formed only when all seeds answer, and all of them have the same seeds.
+// Each founder then places the groups by itself, and all come to the same result.
 
 import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
@@ -7,6 +8,8 @@ import type { Config } from '../../../shared/config/schema.ts'
 import type { Log } from '../../../shared/log.ts'
 import type { MemberList, NodeAddress } from '../rules/member-list.ts'
 import { findNode, firstList, namesOf } from '../rules/member-list.ts'
+import type { Founder } from '../rules/replica-placement.ts'
+import { placeFirst } from '../rules/replica-placement.ts'
 import type { Seeds } from './cluster-plan.ts'
 import { lookUpSeeds, readSeeds } from './cluster-plan.ts'
 import { readFrame } from './frames.ts'
@@ -16,6 +19,12 @@ import type { NodeLinks } from './node-links.ts'
 export interface MembersAnswer {
   readonly isMember: boolean
   readonly list: MemberList
+  readonly founder?: Founder
+}
+
+/** What this node would bring to a new cluster. */
+export interface Founding extends Omit<Founder, 'name'> {
+  readonly groups: number
 }
 
 const retryMs = 200
@@ -28,11 +37,14 @@ export class Formation {
   answer: MembersAnswer = { isMember: false, list: firstList([]) }
   private readonly config: Config
   private readonly log: Log
+  private readonly founding: Founding
+  private readonly founders: Map<string, Founder> = new Map()
   private readonly listed: Seeds | undefined
   /** The latest list that a member has sent. */
   private known: MemberList | undefined
 
-  constructor(config: Config, log: Log) {
+  constructor(config: Config, log: Log, founding: Founding) {
+    this.founding = founding
     this.config = config
     this.log = log
     this.listed = readSeeds(config)
@@ -55,8 +67,10 @@ export class Formation {
   async ask(links: NodeLinks): Promise<MemberList> {
     const { own } = links
     const { nodes } = await this.seeds()
-    const first = firstList(nodes)
-    this.answer = { isMember: false, list: first }
+    const { groups, zone, stored } = this.founding
+    const first = firstList(nodes, groups, Number(this.config['cluster.replicas']))
+    const founder = { name: own.name, zone, stored }
+    this.answer = { isMember: false, list: first, founder }
     const others = new Map(
       [...nodes, ...(this.known?.nodes ?? [])].map((node) => [node.name, node]),
     )
@@ -78,7 +92,10 @@ export class Formation {
       this.listed?.nodes.length ?? this.config['cluster_formation.target_cluster_size_hint']
     if (nodes.length !== size) objections.push(`DNS names ${nodes.length} nodes instead of ${size}`)
     if (objections.some(Boolean)) throw new Error(objections.filter(Boolean).join('; '))
-    return list
+    return placeFirst(
+      list,
+      nodes.map(({ name }) => this.founders.get(name) ?? founder),
+    )
   }
 
   /** Returns why no new cluster can be formed with that node. */
@@ -87,11 +104,14 @@ export class Formation {
     try {
       const socket = await links.open(node, { purpose: 'members', node: links.own }, timeoutMs)
       socket.setTimeout(timeoutMs, () => socket.destroy())
-      const { isMember, list } = await readFrame<MembersAnswer>(socket).finally(() =>
+      const { isMember, list, founder } = await readFrame<MembersAnswer>(socket).finally(() =>
         socket.destroy(),
       )
       if (isMember && list.version > (this.known?.version ?? -1)) this.known = list
+      if (founder !== undefined) this.founders.set(node.name, founder)
       if (isDeepStrictEqual(list, this.answer.list)) return undefined
+      if (isDeepStrictEqual(list.nodes, this.answer.list.nodes))
+        return `${node.name} has cluster.leaders = ${list.holders.length} and cluster.replicas = ${list.replicas}`
       return `${node.name} has other nodes or ports (${namesOf(list)})`
     } catch (error) {
       const { message, code } = error as NodeJS.ErrnoException

@@ -19,7 +19,7 @@ import { nodeNameVariable } from '../../../shared/node-name.ts'
 import { collectForMemoryAlarm } from '../../../shared/system/garbage.ts'
 import type { LoadedConfig } from '../../node/config/load.ts'
 import { trimFreedMemory } from '../../node/supervisor/malloc-trim.ts'
-import { lostLinksName, replicaFiles, replicaFolder } from '../../store/files/layout.ts'
+import { lostLinksName, replicaFiles } from '../../store/files/layout.ts'
 import { cleanStop, hasCleanStop } from '../../store/files/node-directory.ts'
 import type { Survivors } from '../../store/files/thread-storage.ts'
 import type { BlockId } from '../../store/format/feed-record.ts'
@@ -126,7 +126,7 @@ export class LeaderBroker {
           loaded: parts.loaded,
           listening: parts.listening,
           replica,
-          registryReplica: replicaFolder(parts.directory.path),
+          dataDir: parts.directory.path,
           memory: parts.memory.memory,
           replication,
           token: this.token,

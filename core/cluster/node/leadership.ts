@@ -6,6 +6,7 @@ import { lowFollowers } from '../../../shared/cluster.ts'
 import { registryGroup } from '../../../shared/placement.ts'
 import { shardCrashExitCode } from '../../node/supervisor/supervisor.ts'
 import type { BlockId } from '../../store/format/feed-record.ts'
+import { groupsOn } from '../rules/member-list.ts'
 import type { Membership, NodeStatus } from '../rules/membership.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { ConditionTimer } from './condition-timer.ts'
@@ -15,7 +16,7 @@ import type { Replication } from './replication.ts'
 
 export interface LeadershipParts
   extends Omit<BrokerParts, 'name' | 'hasLease' | 'onExit' | 'onHung'> {
-  /** The members as the broker is to know them, and as they stand in this group. */
+  /** The members as the broker is to know them, and the holders as they stand in this group. */
   readonly describeMembers: (now: number) => ClusterMember[]
   readonly describeGroup: (now: number) => ClusterMember[]
   /** For how many groups this node has just named that one as its successor. */
@@ -65,6 +66,7 @@ export class Leadership {
   private readonly unfit: ConditionTimer = new ConditionTimer()
   private readonly stalled: ConditionTimer = new ConditionTimer()
   private readonly lacksStandby: ConditionTimer = new ConditionTimer()
+  private readonly replaced: ConditionTimer = new ConditionTimer()
   private failedAt: number = Number.NEGATIVE_INFINITY
   private suspectedAt: number = Number.NEGATIVE_INFINITY
   private standbyFailures = 0
@@ -151,6 +153,12 @@ export class Leadership {
     parts.onChange()
   }
 
+  /** The node no longer holds the group. */
+  close(): void {
+    this.stepDown('its replica has moved to another node')
+    this.dropStandby()
+  }
+
   private fail(reason: string): void {
     this.failedAt = performance.now()
     this.stepDown(reason)
@@ -158,7 +166,9 @@ export class Leadership {
 
   /** The other nodes that could lead, once they have caught up. */
   private fitNodes(now: number): NodeStatus[] {
-    return this.parts.membership.alive(now).filter(({ problem, drained }) => !problem && !drained)
+    return this.parts.membership
+      .aliveHolders(now)
+      .filter(({ problem, drained }) => !problem && !drained)
   }
 
   private stopIfDue(broker: LeaderBroker, now: number): void {
@@ -188,8 +198,9 @@ export class Leadership {
   }
 
   /** With several leaders, a standby counts for the memory alarm of the groups that its node leads. */
-  private keepStandby({ inService, problem, process }: NodeStatus, now: number): void {
+  private keepStandby(own: NodeStatus, now: number): void {
     const { group, loaded, log, membership } = this.parts
+    const { inService, problem, process } = own
     const { memoryUsed, memoryLimit } = process
     const share = loaded.config['cluster.leaders'] > 1 ? memoryUsed / memoryLimit : 0
     const { startsBelow, endsAbove } =
@@ -200,14 +211,29 @@ export class Leadership {
       )
       this.postponeStandby()
     }
+    const leader = membership.leaderAfter(0, now)
+    const isFollowing = inService && problem === undefined && leader?.serving === true
+    const isInLine = isFollowing && this.isInLine(leader, own, now)
+    const isReplaced =
+      isFollowing && !isInLine && membership.aliveHolders(now).some(({ hasStandby }) => hasStandby)
+    if (
+      this.replaced.observe(isReplaced, now) > standbyAfterMs &&
+      this.standby?.isActivated === false
+    )
+      this.dropStandby()
     const isWanted = loaded.config['cluster.standby'] && share < startsBelow
-    const isFollowing =
-      inService && problem === undefined && membership.leaderAfter(0, now)?.serving === true
-    const isLacking = isWanted && isFollowing && (this.broker ?? this.standby) === undefined
+    const isLacking = isWanted && isInLine && (this.broker ?? this.standby) === undefined
     const waitMs = backoffMs(standbyAfterMs, this.standbyFailures, standbyAfterMaxMs)
     if (this.lacksStandby.observe(isLacking, now) < waitMs) return
     log.info('this node starts the threads of a broker, so that it can take over sooner')
     this.startStandby()
+  }
+
+  /** Each standby has all that is declared in its memory, so a group has one. A node that leads nothing can afford another. */
+  private isInLine(leader: NodeStatus, own: NodeStatus, now: number): boolean {
+    const { membership, plan, group } = this.parts
+    if (membership.heirOf(leader, own, now) === own.name) return true
+    return own.leads === 0 && groupsOn(plan.members, own.name)[0] === group
   }
 
   /**
@@ -318,7 +344,9 @@ export class Leadership {
         each.isMemoryHigh,
         each.groups,
         each.waiting,
-        each.isResizing,
+        each.replicas,
+        each.isLeaving,
+        each.resizing?.text,
       ])
       .join()
     const isDue = now - this.maintainedAt >= maintenanceMs

@@ -1,11 +1,12 @@
 // Describes the nodes for operators, and for a leader that looks for a successor.
 
 import type { ClusterMember } from '../../../shared/cluster.ts'
+import type { MemberList } from '../rules/member-list.ts'
 import type { NodeStatus } from '../rules/membership.ts'
 import { lagMax } from '../rules/membership.ts'
 
-/** How a node stands in one group. `statuses` are those of all nodes that are heard. */
-export function describeMember(
+/** How a node stands, whatever it holds. `statuses` are those of all nodes that are heard. */
+export function describeNode(
   name: string,
   leader: NodeStatus | undefined,
   statuses: readonly NodeStatus[],
@@ -16,6 +17,7 @@ export function describeMember(
     return {
       name,
       role: 'down',
+      replicas: [],
       drained: false,
       inService: false,
       isDiskLow: false,
@@ -24,31 +26,46 @@ export function describeMember(
       process: undefined,
     }
   }
-  const { drained, inService, isDiskLow, diskShortage, isMemoryHigh, position, process } = status
-  const lag =
-    position.epoch === leader?.epoch
-      ? Math.max(0, leader.position.number - position.number)
-      : undefined
-  let { problem } = status
+  const { drained, isFavoured, inService, isDiskLow, diskShortage, isMemoryHigh, process } = status
+  let problem = status.nodeProblem
   if (status.isStopping) problem ??= 'it is stopping'
-  if (leader === undefined) problem ??= 'some shards have no leader'
   problem ??= routeProblem(status, leader, statuses)
-  if (lag === undefined || lag > lagMax) problem ??= 'it is catching up'
-  if (status.members.version < (leader?.members.version ?? 0))
-    problem ??= 'it has an old list of members'
   if (!status.isServerCurrent) problem ??= 'its nats-server is not in sync'
   return {
     name,
     role: name === leader?.name ? 'leader' : 'follower',
+    replicas: [],
     drained,
+    isFavoured,
     inService,
     isDiskLow,
     diskShortage,
     isMemoryHigh,
     problem,
-    lag,
+    lag: 0,
     process,
   }
+}
+
+/** How a holder stands in its group. */
+export function describeHolder(
+  name: string,
+  group: number,
+  leader: NodeStatus | undefined,
+  statuses: readonly NodeStatus[],
+): ClusterMember {
+  const node = { ...describeNode(name, leader, statuses), replicas: [group] }
+  const status = statuses.find((each) => each.name === name)
+  if (status === undefined) return node
+  const { position } = status
+  const lag =
+    position.epoch === leader?.epoch
+      ? Math.max(0, leader.position.number - position.number)
+      : undefined
+  let { problem } = status
+  if (leader === undefined) problem ??= `shard group ${group} has no leader`
+  if (lag === undefined || lag > lagMax) problem ??= 'it is catching up'
+  return { ...node, problem: problem ?? node.problem, lag }
 }
 
 /**
@@ -71,16 +88,25 @@ function routeProblem(
   return better && `its nats-server has no route to that of ${better.name}`
 }
 
-/** Makes one description of each node from those by group. Its role stays that in the first group. */
-export function joinViews(views: readonly (readonly ClusterMember[])[]): ClusterMember[] {
-  return (views[0] ?? []).map((member, index) => {
-    const all = views.map((view) => view[index] as ClusterMember)
-    const lags = all.map(({ lag }) => lag)
-    return {
-      ...member,
-      groups: all.flatMap(({ role }, group) => (role === 'leader' ? [group] : [])),
-      problem: all.find(({ problem }) => problem)?.problem,
-      lag: lags.includes(undefined) ? undefined : Math.max(...(lags as number[])),
-    }
-  })
+/**
+ * Adds to a node how it stands in the groups, whose holders are in `views`. A replica that it is only getting is no
+ * problem of the node, since the group does not depend on it yet.
+ */
+export function withGroups(
+  node: ClusterMember,
+  views: readonly (readonly ClusterMember[])[],
+  { move, leaving }: MemberList,
+): ClusterMember {
+  const own = views.flatMap((view) => view.filter(({ name }) => name === node.name))
+  const groupsOf = (some: ClusterMember[]): number[] => some.flatMap(({ replicas }) => replicas)
+  const lasting = own.filter(({ replicas }) => move?.to !== node.name || replicas[0] !== move.group)
+  const lags = [node, ...lasting].map(({ lag }) => lag)
+  return {
+    ...node,
+    groups: groupsOf(own.filter(({ role }) => role === 'leader')),
+    replicas: groupsOf(own),
+    isLeaving: leaving === node.name,
+    problem: [...lasting, node].find(({ problem }) => problem)?.problem,
+    lag: lags.includes(undefined) ? undefined : Math.max(...(lags as number[])),
+  }
 }

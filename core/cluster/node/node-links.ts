@@ -29,8 +29,8 @@ export type LinkRequest =
   /** The other side sends a snapshot of its replica. */
   | { readonly purpose: 'snapshot'; readonly group: number }
   | PeerRequest
-  /** The leader of the group is to hand it over. */
-  | { readonly purpose: 'handOver'; readonly group: number; readonly to: string }
+  /** The leader of the group is to hand it over, to the holder that it chooses unless `to` names one. */
+  | { readonly purpose: 'handOver'; readonly group: number; readonly to?: string }
   /** A node that is no member yet asks who is (see formation.ts). */
   | { readonly purpose: 'members'; readonly node: NodeAddress }
   | { readonly purpose: 'reloadTls' }
@@ -38,6 +38,8 @@ export type LinkRequest =
   /** The other side sends a NodeAnswer. */
   | { readonly purpose: 'control'; readonly request: NodeRequest }
   | { readonly purpose: 'drain'; readonly drained: boolean }
+  /** See `isFavoured` in ClusterMember. */
+  | { readonly purpose: 'favour'; readonly isFavoured: boolean }
 
 /** The records between two shards follow. The leader of `to` first sends its own epoch. */
 export interface PeerRequest {
@@ -108,7 +110,7 @@ export class NodeLinks {
   /** After so long, an idle connection is probed, since firewalls would forget it, and a stalled one is closed. */
   private readonly silenceMs: number
   private readonly key: Buffer
-  private readonly terms: string
+  private readonly terms: string = `protocol ${protocolVersion}`
   /** Node.js would make one for each connection. */
   private readonly secureContext: SecureContext = createSecureContext(options)
   /** A node that is down is asked for again and again, also while a name server is silent. */
@@ -118,12 +120,11 @@ export class NodeLinks {
   /** Those of them that were made in advance, and have no purpose yet. */
   private readonly spares: Map<Socket, string> = new Map()
 
-  constructor(own: NodeAddress, key: Buffer, groups: number, failureTimeoutMs = 0) {
+  constructor(own: NodeAddress, key: Buffer, failureTimeoutMs = 0) {
     this.own = own
     this.silenceMs = Math.max(silenceMinMs, failureTimeoutMs)
     this.watch = new LinkWatch(this.silenceMs)
     this.key = key
-    this.terms = `protocol ${protocolVersion}${groups === 1 ? '' : ` and cluster.leaders = ${groups}`}`
   }
 
   /** If `serve` fails, the connection is closed. */

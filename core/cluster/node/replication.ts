@@ -2,10 +2,10 @@
 
 import { randomInt } from 'node:crypto'
 import type { Socket } from 'node:net'
+import { addAbortSignal } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { backoffMs } from '../../../shared/backoff.ts'
 import type { Log } from '../../../shared/log.ts'
-import { registryGroup } from '../../../shared/placement.ts'
 import type { LoadedConfig } from '../../node/config/load.ts'
 import { isNoSpace, nodeDisk } from '../../store/files/disk.ts'
 import { freeBytes } from '../../store/files/free-space.ts'
@@ -16,6 +16,7 @@ import { JetStreamFeed } from '../nats/jetstream.ts'
 import type { NatsServerParts } from '../nats/nats-server.ts'
 import { loginTo } from '../nats/nats-server.ts'
 import { StreamFileSync, streamFolder } from '../nats/stream-file-sync.ts'
+import { feedName } from '../nats/stream-placement.ts'
 import type { ReplicaEvents } from '../replica/replica.ts'
 import { Replica } from '../replica/replica.ts'
 import type { SnapshotPart } from '../replica/snapshot.ts'
@@ -23,8 +24,7 @@ import { receiveSnapshot, sendSnapshot } from '../replica/snapshot.ts'
 import type { EpochEnds } from '../rules/epoch-ends.ts'
 import type { Leader } from '../rules/leader.ts'
 import { Member } from '../rules/member.ts'
-import type { MemberList } from '../rules/member-list.ts'
-import { findNode } from '../rules/member-list.ts'
+import { findNode, holdersOf, namedNodes } from '../rules/member-list.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { ConditionTimer } from './condition-timer.ts'
@@ -70,7 +70,10 @@ export class Replication {
   private replica: Replica
   /** How the copy of the data from the leader stands, while one is needed. */
   private copying: { readonly status: string } | undefined
-  private readonly heard: Set<number> = new Set()
+  /** Aborted when the node no longer holds the group. */
+  private readonly holding: AbortController = new AbortController()
+  /** Resolves when no copy is under way. */
+  private copied: Promise<void> = Promise.resolve()
   private snapshotsUnderWay = 0
   private syncedByAll = 0
   private readonly stall: ConditionTimer = new ConditionTimer(2000)
@@ -98,34 +101,22 @@ export class Replication {
     return failure instanceof Error ? `its disk refuses writes (${failure.message})` : undefined
   }
 
-  /** The names of the nodes whose notices have come since the last call. */
-  takeHeard(): Set<string> {
-    const nodes = this.parts.plan.members.nodes.filter(({ number }) => this.heard.has(number))
-    this.heard.clear()
-    return new Set(nodes.map(({ name }) => name))
-  }
-
   async start(): Promise<void> {
     const { nats, plan, loaded, log, group } = this.parts
-    this.feed = await JetStreamFeed.open({
+    const feed = await JetStreamFeed.open({
       login: loginTo(nats),
-      name: group === registryGroup ? 'warren' : `warren-${group}`,
+      name: feedName(group),
       // A node that has data never creates the streams: empty ones would hide that they were lost.
-      replicas:
-        this.position.epoch <= restoredEpoch && plan.members.version === 0
-          ? plan.members.nodes.length
-          : undefined,
+      mayCreate: this.position.epoch <= restoredEpoch && plan.members.version === 0,
       salt,
       members: () => this.memberNumbers(),
       acceptsCompression: loaded.config['cluster.compression'],
       onOffer: (block) => this.member?.onOffer(block),
-      onNotice: (notice) => {
-        if (notice.about === 'synced') this.heard.add(notice.member)
-        this.member?.onNotice(notice)
-      },
+      onNotice: (notice) => this.member?.onNotice(notice),
       onSlowStart: (reason) => log.warn('the replication log cannot be opened yet', { reason }),
     })
-    this.follow(this.feed)
+    this.feed = feed
+    this.follow(feed)
   }
 
   /**
@@ -151,13 +142,6 @@ export class Replication {
     return this.stall.observe(isStill, performance.now()) > memberStallMs
   }
 
-  /** Takes a step towards one replica of the feed on each member. Returns what is missing, if anything. */
-  async resize({ nodes }: MemberList): Promise<string | undefined> {
-    return this.feed === undefined
-      ? this.problem()
-      : this.feed.resize(nodes.map(({ name }) => name))
-  }
-
   async sendSnapshot(socket: Socket): Promise<void> {
     const { replica, scratch } = this.parts.directory
     closeIfStalled(socket)
@@ -178,8 +162,17 @@ export class Replication {
     return this.replica.closeInBackground()
   }
 
+  /** Ends for good. Resolves when nothing writes to the folder of the replica any more. */
+  async close(): Promise<void> {
+    this.holding.abort()
+    this.feed?.close()
+    await this.copied
+    await this.stop()
+  }
+
   private memberNumbers(): number[] {
-    return this.parts.plan.members.nodes.map(({ number }) => number)
+    const { plan, group } = this.parts
+    return namedNodes(plan.members, holdersOf(plan.members, group)).map(({ number }) => number)
   }
 
   private openReplica(): Replica {
@@ -191,6 +184,7 @@ export class Replication {
 
   private follow(feed: JetStreamFeed): void {
     const { nats, onLead, onDeposed, onFatal } = this.parts
+    if (this.holding.signal.aborted) return feed.close()
     const files = new StreamFileSync(
       feed.streams.map(({ name }) => streamFolder(nats.folder, name)),
       (error) => onFatal(`the replication log cannot be synced to disk: ${String(error)}`),
@@ -209,7 +203,9 @@ export class Replication {
       onDeposed,
       // The broker goes on when its writes are in the local files too, which the replica reports.
       onCommitted: () => {},
-      onLeftBehind: () => void this.copyFromLeader(feed),
+      onLeftBehind: () => {
+        this.copied = this.copyFromLeader(feed)
+      },
       onFeedLost: () =>
         onFatal(
           'the replication log ends before what this node has read of it, so the nats-servers have lost their data: stop all nodes, run `warren backup` on the one with the latest data, and restore the cluster from that backup',
@@ -221,7 +217,11 @@ export class Replication {
     const { log } = this.parts
     const stopped = this.stop()
     this.parts.onCopying()
-    log.info('this node has missed too much, so it copies the data from the leader')
+    log.info(
+      this.position.epoch === 0
+        ? 'this node copies the data from the leader'
+        : 'this node has missed too much, so it copies the data from the leader',
+    )
     await stopped
     await this.copyUntilDone()
     this.follow(feed)
@@ -229,7 +229,12 @@ export class Replication {
 
   private async copyUntilDone(): Promise<void> {
     const { directory, log } = this.parts
-    for (let pauses = 0, isFirst = true; ; isFirst = false) {
+    const { signal } = this.holding
+    const pause = (ms: number) =>
+      delay(ms, undefined, { signal }).catch((error) => {
+        if (!signal.aborted) throw error
+      })
+    for (let pauses = 0, isFirst = true; !signal.aborted; isFirst = false) {
       try {
         return await this.copy()
       } catch (error) {
@@ -241,11 +246,11 @@ export class Replication {
             `the disk has no room for a copy of the data beside the old one: make room, or if all other nodes are in sync, stop this one, remove ${directory.replica} and start it again`,
             { reason, pauseMs },
           )
-          await delay(pauseMs)
+          await pause(pauseMs)
         } else {
           // A node that has just started has not heard the leader yet, which is no cause for a warning.
           log[isFirst ? 'info' : 'warn']('the data cannot be copied yet', { reason })
-          await delay(retryMs)
+          await pause(retryMs)
         }
       }
     }
@@ -253,7 +258,7 @@ export class Replication {
 
   private async copy(): Promise<void> {
     const { replica, scratch } = this.parts.directory
-    const socket = await this.parts.openSnapshot()
+    const socket = addAbortSignal(this.holding.signal, await this.parts.openSnapshot())
     closeIfStalled(socket)
     const source = {
       receive: () => readFrame<SnapshotPart>(socket),

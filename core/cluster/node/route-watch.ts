@@ -1,11 +1,11 @@
 // Finds the nodes whose nats-server has no route to that of this node, although both nodes are up. JetStream works
 // on through a third server, and so calls all of them in sync until that one stops. nats-server passes a message on
-// over one route only, so a notice from another member proves that there is a route to it.
+// over one route only, so a beat from another node proves that there is a route to it.
 
 import type { NodeStatus } from '../rules/membership.ts'
 import { ConditionTimer } from './condition-timer.ts'
 
-/** Members send four notices a second, and a server that has started makes its routes within a few seconds. */
+/** Nodes send a beat each second, and a server that has started makes its routes within a few seconds. */
 const silenceMs = 10_000
 /** Looks are at most about so far apart. */
 const gapMs = 2000
@@ -15,14 +15,14 @@ export class RouteWatch {
   unrouted: readonly string[] = []
   private readonly silences: Map<string, ConditionTimer> = new Map()
 
-  /** `heard` has the nodes whose notices have come since the last look. Returns those that were not `unrouted` then. */
+  /** `heard` has the nodes whose beats have come since the last look. Returns those that were not `unrouted` then. */
   look(
-    others: readonly Pick<NodeStatus, 'name' | 'problem'>[],
+    others: readonly Pick<NodeStatus, 'name' | 'nodeProblem'>[],
     heard: ReadonlySet<string>,
     now: number,
   ): string[] {
-    // A node that copies the data, or waits for its own server, sends no notices.
-    const silent = others.filter(({ name, problem }) => !problem && !heard.has(name))
+    // A node that waits for its own server sends no beats.
+    const silent = others.filter(({ name, nodeProblem }) => !nodeProblem && !heard.has(name))
     const names = silent.map(({ name }) => name)
     for (const name of this.silences.keys()) if (!names.includes(name)) this.silences.delete(name)
     const before = this.unrouted

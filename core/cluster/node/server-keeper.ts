@@ -3,61 +3,75 @@
 
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Log } from '../../../shared/log.ts'
-import { registryGroup } from '../../../shared/placement.ts'
+import type { JetStreamFeed } from '../nats/jetstream.ts'
+import { NatsConnection } from '../nats/nats-connection.ts'
+import { NatsRequests } from '../nats/nats-requests.ts'
 import type { NatsServer, NatsServerParts } from '../nats/nats-server.ts'
-import { signalNatsServer } from '../nats/nats-server.ts'
+import { loginTo, signalNatsServer } from '../nats/nats-server.ts'
 import { worstState } from '../nats/server-state.ts'
-import { findNode } from '../rules/member-list.ts'
+import { isMoving } from '../rules/member-list.ts'
 import type { Membership } from '../rules/membership.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import type { FreeSpaceWatch } from './free-space-watch.ts'
-import type { Replication } from './replication.ts'
 import { RouteWatch } from './route-watch.ts'
 import { ServerWatch } from './server-watch.ts'
+import type { ShardGroup } from './shard-group.ts'
 
 export interface KeeperParts {
   readonly plan: ClusterPlan
   readonly nats: NatsServerParts
   readonly natsServer: NatsServer
   readonly log: Log
-  readonly replications: readonly Replication[]
+  readonly groups: readonly ShardGroup[]
   readonly membership: Membership
   readonly freeSpace: FreeSpaceWatch
 }
 
 const lookMs = 1000
+const beatSubject = 'warren-beats'
 
 export class ServerKeeper {
   readonly routes: RouteWatch = new RouteWatch()
+  /** For what belongs to no group of this node. */
+  readonly requests: NatsRequests
+  private readonly connection: NatsConnection
+  /** The nodes whose beats have come since the last look. */
+  private readonly heard: Set<string> = new Set()
   private readonly parts: KeeperParts
   private readonly server: ServerWatch
 
   constructor(parts: KeeperParts) {
     this.parts = parts
-    this.server = new ServerWatch(findNode(parts.plan.members, parts.plan.own.name)?.number ?? 0)
+    this.server = new ServerWatch(parts.nats.number)
+    this.connection = new NatsConnection(loginTo(parts.nats))
+    this.connection.subscribe(beatSubject, ({ data }) => this.heard.add(data.toString()))
+    this.requests = new NatsRequests(this.connection)
   }
 
   get isCurrent(): boolean {
     return this.server.isCurrent
   }
 
-  /** As the leader, such a node would block all publishers, although the other nodes could go on. */
   problem(): string | undefined {
+    if (this.connection.openSince === undefined) return 'it waits for its nats-server'
+    // As the leader, such a node would block all publishers, although the other nodes could go on.
     const isFull = this.parts.freeSpace.isLow && this.server.isLeftBehind
     return isFull ? 'its disk is nearly full, and its nats-server is not in sync' : undefined
   }
 
   async watch(): Promise<void> {
-    const { nats, natsServer, log, membership, freeSpace, replications } = this.parts
+    const { nats, natsServer, log, membership, freeSpace } = this.parts
     for (;;) {
-      const feeds = replications.map(({ feed }) => feed)
+      const feeds = this.tellingFeeds(performance.now())
+      const isOpen = this.connection.openSince !== undefined
+      this.connection.publish(beatSubject, nats.name)
       const states = await Promise.all(
         feeds.map(async (feed) => (await feed?.stateOf(nats.name)) ?? 'silent'),
       )
       const now = performance.now()
       const sample = {
-        state: worstState(states),
-        isConnected: feeds.every((feed) => feed?.isConnected),
+        state: isOpen ? worstState(states) : 'silent',
+        isConnected: isOpen && feeds.every((feed) => feed?.isConnected),
         hasMajority: membership.hasMajority(now),
         isAdopted: natsServer.isAdopted,
         isOtherCurrent: membership.alive(now).some((other) => other.isServerCurrent),
@@ -76,11 +90,22 @@ export class ServerKeeper {
     }
   }
 
+  /** A stream tells nothing about a server that may not have it, or while its other servers are down. */
+  private tellingFeeds(now: number): (JetStreamFeed | undefined)[] {
+    const { groups, plan, membership } = this.parts
+    return groups.flatMap((each, group) => {
+      const isStopped = membership.hasMajority(now) && !each.membership.hasHolderMajority(now)
+      const tells = each.held && !isStopped && !isMoving(plan.members, group, plan.own.name)
+      return tells ? [each.held?.replication.feed] : []
+    })
+  }
+
   private lookAtRoutes(isConnected: boolean, now: number): void {
-    const { log, membership, nats, replications } = this.parts
+    const { log, membership, nats } = this.parts
     const others = isConnected ? membership.alive(now) : []
-    const heard = (replications[registryGroup] as Replication).takeHeard()
-    for (const name of this.routes.look(others, heard, now)) {
+    const unrouted = this.routes.look(others, this.heard, now)
+    this.heard.clear()
+    for (const name of unrouted) {
       log.warn(
         `node ${name} is up, but nothing comes from its nats-server: check that the two servers can reach each other, this one at ${nats.ownRoute}`,
       )

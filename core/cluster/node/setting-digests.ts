@@ -16,7 +16,7 @@ const ownSettings = [
   /^(channel_max_per_node|(mqtt|stomp|stream)\.max_connections)$/,
   /^total_memory_available_override_value$/,
   /^(shards|shard_thread|thread_timeout|queue_memory_budget|max_connections|core_dumps|cluster_name|node_tags)$/,
-  /^cluster\.(nodes?|secret|port|nats_server|failure_timeout|standby)$/,
+  /^cluster\.(nodes?|secret|port|nats_server|failure_timeout|standby|leaders)$/,
 ]
 
 /** The digests are keyed, since some settings are passwords. */

@@ -1,4 +1,4 @@
-// One group of shards on this node: its replica, who leads it, and the connections to that leader. Groups have their
+// One group of shards on this node: its replica if the node holds one, who leads it, and the connections to that leader. Groups have their
 // own feeds and takeovers, so a node that dies interrupts only those that it has led.
 
 import type { Socket } from 'node:net'
@@ -7,19 +7,23 @@ import type { ClusterMember } from '../../../shared/cluster.ts'
 import { registryGroup } from '../../../shared/placement.ts'
 import { DataDirectoryError } from '../../store/files/node-directory.ts'
 import type { Survivors } from '../../store/files/thread-storage.ts'
+import { feedStart } from '../../store/format/feed-record.ts'
 import { lacksBlocks } from '../rules/epoch-ends.ts'
 import type { NodeAddress } from '../rules/member-list.ts'
-import { findNode } from '../rules/member-list.ts'
-import type { GroupStatus, NodeFacts, NodeStatus } from '../rules/membership.ts'
+import { findNode, holdersOf } from '../rules/member-list.ts'
+import type { ClusterFacts, GroupStatus, NodeFacts, NodeStatus } from '../rules/membership.ts'
 import { Membership } from '../rules/membership.ts'
 import { countPassedBytes } from './buffer-garbage.ts'
 import type { ClientService } from './client-service.ts'
 import { markDiverged } from './divergence.ts'
 import { readFrame } from './frames.ts'
 import type { Uplink } from './gateway-uplinks.ts'
+import type { Held } from './holding.ts'
+import { Holding } from './holding.ts'
+import type { LeaderBroker } from './leader-broker.ts'
 import type { LeadershipParts } from './leadership.ts'
 import { Leadership } from './leadership.ts'
-import { describeMember } from './member-views.ts'
+import { describeHolder, describeNode } from './member-views.ts'
 import type { LinkRequest, NodeLinks, PeerRequest } from './node-links.ts'
 import { relay } from './relay.ts'
 import type { BridgeGreeting } from './remote-gateways.ts'
@@ -33,7 +37,7 @@ export interface ShardGroupParts
   readonly service: ClientService
   readonly addressOf: (name: string) => NodeAddress
   readonly facts: (now: number) => NodeFacts
-  readonly clusterId: () => string | undefined
+  readonly cluster: () => ClusterFacts | undefined
   /** Why this node cannot lead the group, for reasons that lie outside of it. */
   readonly problem: (now: number) => string | undefined
   /** Undefined unless the node takes no clients for want of a leader. */
@@ -58,8 +62,7 @@ const lastReadMs = 200
 
 export class ShardGroup {
   readonly membership: Membership
-  readonly replication: Replication
-  readonly leadership: Leadership
+  private readonly holding: Holding
   private readonly parts: ShardGroupParts
   private route: Route | undefined
   /** The links between shards of this group and shards that this node leads, with the epoch of their leader. */
@@ -70,17 +73,47 @@ export class ShardGroup {
   private readonly waiting: (() => void)[] = []
 
   constructor(parts: ShardGroupParts) {
-    const { plan, group, service, onFatal } = parts
-    const names = plan.members.nodes.map(({ name }) => name)
     this.parts = parts
-    this.membership = new Membership(plan.own.name, names, plan.timeoutMs)
-    this.replication = new Replication({
+    this.membership = new Membership(parts.plan.own.name, [], parts.plan.timeoutMs)
+    this.holding = new Holding({ ...parts, open: () => this.openReplica() })
+    this.onMembers()
+  }
+
+  get held(): Held | undefined {
+    return this.holding.held
+  }
+
+  /** The broker of this node, from the moment at which it tries to take the lead. */
+  get broker(): LeaderBroker | undefined {
+    return this.held?.leadership.broker
+  }
+
+  /** Resolves when the node follows the feed, if it holds the group. */
+  start(): Promise<void> {
+    return this.holding.start()
+  }
+
+  /** The member list has changed. */
+  onMembers(): void {
+    const { plan, group, service } = this.parts
+    const { membership } = this
+    const names = plan.members.nodes.map(({ name }) => name)
+    membership.setMembers(names, holdersOf(plan.members, group))
+    if (this.held !== undefined && !membership.isHolder)
+      service.gateway?.closeStreamReaders(group, 'its replica has moved to another node')
+    this.holding.set(membership.isHolder)
+  }
+
+  private openReplica(): Held {
+    const { parts, membership } = this
+    const { group, service, onFatal } = parts
+    const replication: Replication = new Replication({
       ...parts,
-      onLead: (leader) => this.leadership.broker?.start(leader, parts.survivors()),
-      onDeposed: () => this.leadership.stepDown('another node has taken over'),
+      onLead: (leader) => leadership.broker?.start(leader, parts.survivors()),
+      onDeposed: () => leadership.stepDown('another node has taken over'),
       onApplied: (id, ops, bytes) => {
         countPassedBytes(bytes)
-        this.leadership.onApplied(id, ops)
+        leadership.onApplied(id, ops)
         service.gateway?.onReplicaAdvanced(group)
       },
       onCopying: () =>
@@ -97,8 +130,8 @@ export class ShardGroup {
           group,
         }),
     })
-    const { membership, replication } = this
-    this.leadership = new Leadership({ ...parts, membership, replication })
+    const leadership = new Leadership({ ...parts, membership, replication })
+    return { replication, leadership }
   }
 
   status(now: number): NodeStatus {
@@ -106,33 +139,43 @@ export class ShardGroup {
   }
 
   ownStatus(now: number): GroupStatus {
-    const { leadership, replication, parts } = this
-    const { position, epochEnds } = replication
-    const isEmpty = parts.group !== registryGroup && position.epoch === 0
+    const { leadership, replication } = this.held ?? {}
+    const { position = feedStart, epochEnds = [] } = replication ?? {}
     return {
-      epoch: leadership.epoch,
-      serving: leadership.broker?.state === 'serving',
+      epoch: leadership?.epoch ?? 0,
+      serving: this.broker?.state === 'serving',
       leader: this.claimant(now)?.name,
-      successor: leadership.successor(now),
-      isPrepared: leadership.standby?.isPrepared === true,
+      successor: leadership?.successor(now),
+      isPrepared: leadership?.standby?.isPrepared === true,
+      hasStandby: leadership?.standby !== undefined,
       problem: this.problem(now),
       position,
       epochEnds,
-      clusterId: isEmpty ? undefined : parts.clusterId(),
+      isEmpty: this.isEmpty,
     }
   }
 
   problem(now: number): string | undefined {
-    const outside = this.parts.problem(now)
-    if (outside === undefined && this.leadership.hasFailedLately(now))
-      return 'it has just failed as the leader'
-    return outside ?? this.replication.problem()
+    const { held, parts } = this
+    const outside = parts.problem(now)
+    if (outside !== undefined) return outside
+    if (held === undefined) return this.membership.isHolder ? 'it opens its replica' : undefined
+    if (held.leadership.hasFailedLately(now)) return 'it has just failed as the leader'
+    // An empty registry would begin a new cluster, to which all queues of the other groups are unknown.
+    const lacksRegistry =
+      parts.group === registryGroup && this.isEmpty && parts.cluster() !== undefined
+    return held.replication.problem() ?? (lacksRegistry ? 'it needs a copy of the data' : undefined)
+  }
+
+  private get isEmpty(): boolean {
+    return (this.held?.replication.position.epoch ?? 0) === 0
   }
 
   /** The node that leads, or is about to. */
   claimant(now: number): Pick<NodeStatus, 'name' | 'epoch' | 'serving' | 'successor'> | undefined {
-    const { epoch, broker } = this.leadership
-    const [serving, successor] = [broker?.state === 'serving', this.leadership.successor(now)]
+    const leadership = this.held?.leadership
+    const epoch = leadership?.epoch ?? 0
+    const [serving, successor] = [this.broker?.state === 'serving', leadership?.successor(now)]
     const own = { name: this.parts.plan.own.name, epoch, serving, successor }
     return this.membership.leaderAfter(epoch, now) ?? (epoch > 0 ? own : undefined)
   }
@@ -150,17 +193,33 @@ export class ShardGroup {
     return this.membership.unreachable(now).find((name) => name === this.claimant(now)?.name)
   }
 
-  describeMembers(now: number): ClusterMember[] {
+  /** All members as nodes, with the role that they have in this group. */
+  describeNodes(now: number): ClusterMember[] {
+    const { leader, statuses } = this.statuses(now)
+    return this.parts.plan.members.nodes.map(({ name }) => describeNode(name, leader, statuses))
+  }
+
+  describeHolders(now: number): ClusterMember[] {
+    const { plan, group } = this.parts
+    const { leader, statuses } = this.statuses(now)
+    return holdersOf(plan.members, group).map((name) =>
+      describeHolder(name, group, leader, statuses),
+    )
+  }
+
+  private statuses(now: number): { leader: NodeStatus | undefined; statuses: NodeStatus[] } {
     const statuses = [this.status(now), ...this.membership.alive(now)]
     const claimant = this.claimant(now)
-    const leader = statuses.find(({ name }) => claimant?.serving && name === claimant.name)
-    return this.parts.plan.members.nodes.map(({ name }) => describeMember(name, leader, statuses))
+    return {
+      statuses,
+      leader: statuses.find(({ name }) => claimant?.serving && name === claimant.name),
+    }
   }
 
   /** Acts on the state of the cluster, and returns the status of this node before that. */
   update(now: number): NodeStatus {
     const own = this.status(now)
-    this.leadership.update(own, now)
+    this.held?.leadership.update(own, now)
     const claimant = this.claimant(now)
     if (claimant === undefined) return own
     this.expectLeader(claimant.successor ?? claimant.name)
@@ -168,6 +227,7 @@ export class ShardGroup {
     this.latestEpoch = Math.max(this.latestEpoch, claimant.epoch)
     for (const [link, epoch] of this.peerLinks) if (epoch < claimant.epoch) closeAsReplaced(link)
     if (claimant.serving && claimant.epoch !== this.route?.epoch) this.follow(claimant, own, now)
+    if (claimant.serving) this.holding.onServed()
     if (claimant.epoch === this.route?.epoch && this.route.isEnding === claimant.serving) {
       this.route.isEnding = !claimant.serving
       if (this.route.isEnding) this.parts.service.gateway?.onLeaderLeaving()
@@ -202,7 +262,7 @@ export class ShardGroup {
   async openUplink(name: string): Promise<Uplink> {
     const { plan, group, directory } = this.parts
     const leader = await this.awaitLeader()
-    const broker = leader === plan.own.name ? this.leadership.broker : undefined
+    const broker = leader === plan.own.name ? this.broker : undefined
     const { route } = this
     const socket = await (broker?.openGateway(name) ??
       this.openToLeader(leader, { purpose: 'bridge', node: name, group }))
@@ -247,7 +307,7 @@ export class ShardGroup {
 
   /** Serves a link that is meant for the leader. */
   async serve(request: LinkRequest, socket: Socket): Promise<void> {
-    const { broker } = this.leadership
+    const { broker, held } = this
     if (request.purpose === 'peer' && broker !== undefined) await broker.acceptPeer(request, socket)
     else if (broker?.state !== 'serving') throw new Error('this node does not lead any more')
     else if (request.purpose === 'client')
@@ -255,9 +315,9 @@ export class ShardGroup {
     else if (request.purpose === 'bridge')
       relay(socket, broker.openGateway(request.node), () => this.hasLease())
     else if (request.purpose === 'handOver') {
-      this.leadership.handOver(`the lead is moved to ${request.to}`, request.to)
+      held?.leadership.handOver(`the lead is moved to ${request.to ?? 'another node'}`, request.to)
       socket.destroySoon()
-    } else if (request.purpose === 'snapshot') await this.replication.sendSnapshot(socket)
+    } else if (request.purpose === 'snapshot') await held?.replication.sendSnapshot(socket)
     else throw new Error(`this node knows no link for ${request.purpose}`)
   }
 
@@ -284,7 +344,7 @@ export class ShardGroup {
   ): void {
     const { group, log, onFatal } = this.parts
     const leader = this.membership.alive(now).find((each) => each.name === name) ?? own
-    if (own.clusterId !== undefined && own.clusterId !== leader.clusterId) {
+    if (own.cluster !== undefined && own.cluster.clusterId !== leader.cluster?.clusterId) {
       onFatal(
         `the data of this node is from another cluster than that of the leader ${name}: one of the data directories is wrong or was emptied`,
       )

@@ -3,6 +3,7 @@
 import type { Audit } from '../../../shared/audit.ts'
 import { useSmallBufferPool } from '../../../shared/bytes/buffer-pool.ts'
 import { monotonicNow } from '../../../shared/clock.ts'
+import { zoneOf } from '../../../shared/cluster.ts'
 import type { Config } from '../../../shared/config/schema.ts'
 import { formatHost } from '../../../shared/listening-address.ts'
 import type { Log } from '../../../shared/log.ts'
@@ -32,19 +33,20 @@ import { watchChildMemory } from './child-memory.ts'
 import { ClientListeners } from './client-listeners.ts'
 import { ClientService } from './client-service.ts'
 import {
-  checkGroups,
+  knownFacts,
   openClusterDirectory,
-  readClusterFacts,
   readIdentity,
   shardsOfNewCluster,
+  storedGroups,
   writeIdentity,
   writeLocalToken,
 } from './cluster-directory.ts'
 import type { ClusterNodeParts } from './cluster-node.ts'
 import { ClusterNode } from './cluster-node.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
-import { bindHostOf, deriveKey, readSeeds } from './cluster-plan.ts'
+import { bindHostOf, deriveKey, groupsOfNewCluster, readSeeds } from './cluster-plan.ts'
 import { refuseIfDiverged } from './divergence.ts'
+import type { Founding } from './formation.ts'
 import { Formation } from './formation.ts'
 import { writeFrame } from './frames.ts'
 import { NodeLinks } from './node-links.ts'
@@ -73,10 +75,9 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   const audit: Audit = (entry) => auditLog?.write(entry)
   const directory = await openClusterDirectory(asked.config.data_dir)
   refuseIfDiverged(directory.path)
-  const stored = readIdentity(directory.path, seeds)
-  checkGroups(directory, asked.config['cluster.leaders'])
-  warnOfOtherShards(asked, directory.replica, log)
-  const formation = new Formation(asked.config, log)
+  const stored = readIdentity(directory.path, seeds, asked.config['cluster.leaders'])
+  const facts = knownFacts(directory.path)
+  const formation = new Formation(asked.config, log, foundingOf(asked, directory.path))
   let running: RunningMember | undefined
   stopWithProcess({
     stop: (reason) => (running === undefined ? process.exit(0) : running.stop(reason)),
@@ -95,22 +96,25 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
     },
   })
   await awaitStartupDelay(asked.config, log)
-  const config = await listeners.start()
+  const listening = await listeners.start()
   const own = stored?.own ?? (await formation.findOwn())
-  const timeoutMs = config['cluster.failure_timeout']
-  const links = new NodeLinks(own, deriveKey(config, 'links'), config['cluster.leaders'], timeoutMs)
+  const timeoutMs = listening['cluster.failure_timeout']
+  const links = new NodeLinks(own, deriveKey(listening, 'links'), timeoutMs)
   links.onNameTaken = (text) => (running?.onFatal ?? fail)(text)
   await links.listen(async (request, socket) => {
     if (running !== undefined) return running.node.serve(request, socket)
     if (request.purpose === 'members') await writeFrame(socket, formation.answer)
     socket.destroySoon()
-  }, config['distribution.listener.interface'])
+  }, listening['distribution.listener.interface'])
   const members = stored?.members ?? (await formation.findMembers(links))
+  checkGroups(asked, members.holders.length)
+  const config = { ...listening, 'cluster.leaders': members.holders.length }
   const plan = { own, members, timeoutMs }
-  if (stored === undefined) writeIdentity(directory.path, plan)
+  if (stored === undefined) writeIdentity(directory.path, plan, facts)
   log.info(`this is node ${own.name} in a cluster of ${namesOf(members)}`)
   if (seeds !== undefined) warnOfOtherMembers(seeds.nodes, plan, log)
-  const shards = readClusterFacts(directory.replica)?.shards ?? shardsOfNewCluster(config)
+  const shards = facts?.shards ?? shardsOfNewCluster(config)
+  warnOfOtherShards({ ...asked, config }, shards, log)
   const loaded = {
     ...asked,
     config: {
@@ -154,11 +158,24 @@ function warnOfOtherMembers(
   )
 }
 
-function warnOfOtherShards({ config, lines }: LoadedConfig, replica: string, log: Log): void {
-  const stored = readClusterFacts(replica)?.shards
-  if (stored === undefined || !isSet(lines, 'shards') || stored === shardsOfNewCluster(config))
-    return
-  log.warn(`shards = ${config.shards} has no effect, since this cluster was formed with ${stored}`)
+function warnOfOtherShards({ config, lines }: LoadedConfig, shards: number, log: Log): void {
+  if (!isSet(lines, 'shards') || shards === shardsOfNewCluster(config)) return
+  log.warn(`shards = ${config.shards} has no effect, since this cluster was formed with ${shards}`)
+}
+
+/** Throws if the data has another number of groups than the settings ask for. */
+function foundingOf(loaded: LoadedConfig, dataDir: string): Founding {
+  const groups = knownFacts(dataDir)?.groups ?? groupsOfNewCluster(loaded)
+  checkGroups(loaded, groups)
+  return { groups, zone: zoneOf(loaded.config.node_tags), stored: storedGroups(dataDir) }
+}
+
+function checkGroups({ config, lines }: LoadedConfig, groups: number): void {
+  const asked = config['cluster.leaders']
+  if (!isSet(lines, 'cluster.leaders') || asked === groups) return
+  throw new Error(
+    `this is a cluster with cluster.leaders = ${groups}: for ${asked}, restore a backup with that setting`,
+  )
 }
 
 interface RunningMember {
@@ -238,6 +255,7 @@ function natsParts(config: Config, plan: ClusterPlan, folder: string): NatsServe
     binary: config['cluster.nats_server'],
     folder,
     name: own.name,
+    number: findNode(plan.members, own.name)?.number as number,
     host: own.host.startsWith('127.') ? own.host : '127.0.0.1',
     port: own.port + 1,
     routeAddress: `${formatHost(bindHostOf(own, config['distribution.listener.interface']) ?? '0.0.0.0')}:${own.port + 2}`,

@@ -2,6 +2,7 @@
 // still has the lease to serve clients. A wrong conclusion loses no data, which the fences see to (fence.ts).
 
 import type { ProcessFacts } from '../../../shared/cluster.ts'
+import type { NodeFacts as DirectoryFacts } from '../../store/files/node-directory.ts'
 import { isBefore, isSame } from '../../store/format/feed-record.ts'
 import type { ReplicaHistory } from './epoch-ends.ts'
 import type { MemberList } from './member-list.ts'
@@ -9,11 +10,26 @@ import type { MemberList } from './member-list.ts'
 /** What a node says of itself in each ping, and in each answer to one. There is one for each group of shards. */
 export interface NodeStatus extends NodeFacts, GroupStatus {}
 
+/** The content of `node.json` among the files of the registry's group. The first leader writes it. */
+export interface ClusterFacts extends DirectoryFacts {
+  readonly clusterId: string
+  /** `cluster.leaders`. */
+  readonly groups: number
+}
+
 /** The part that is the same for all groups. */
 export interface NodeFacts {
   readonly name: string
   readonly members: MemberList
+  /** Undefined as long as it has no data. */
+  readonly cluster: ClusterFacts | undefined
+  /** `cluster.replicas`, if that is set. */
+  readonly askedReplicas: number | undefined
+  /** Why it can lead no group at all. */
+  readonly nodeProblem: string | undefined
   readonly drained: boolean
+  /** See ClusterMember. */
+  readonly isFavoured: boolean
   /** Its own listeners take clients. */
   readonly inService: boolean
   /** For how long it waits for a silent leader. It differs between nodes while the setting is being changed. */
@@ -45,10 +61,12 @@ export interface GroupStatus extends ReplicaHistory {
   readonly successor: string | undefined
   /** It has started the threads of a broker, in order to succeed the leader. */
   readonly isPrepared: boolean
+  /** It keeps the threads of a broker ready. */
+  readonly hasStandby: boolean
   /** Why it cannot lead. */
   readonly problem: string | undefined
-  /** Undefined as long as it has no data. */
-  readonly clusterId: string | undefined
+  /** Its replica has no data. */
+  readonly isEmpty: boolean
 }
 
 interface Peer {
@@ -72,6 +90,8 @@ export const lagMax = 1000
 export class Membership {
   private readonly name: string
   private members: readonly string[]
+  /** The members with a replica of the group. Only they lead it, and only their votes count for that. */
+  private holders: readonly string[]
   private readonly timeoutMs: number
   private readonly peers: Map<string, Peer> = new Map()
   private leaderlessSince: number | undefined
@@ -79,15 +99,21 @@ export class Membership {
   constructor(name: string, members: readonly string[], timeoutMs: number) {
     this.name = name
     this.members = members
+    this.holders = members
     this.timeoutMs = timeoutMs
   }
 
   private get majority(): number {
-    return (this.members.length >> 1) + 1
+    return majorityOf(this.members)
   }
 
-  setMembers(members: readonly string[]): void {
+  get isHolder(): boolean {
+    return this.holders.includes(this.name)
+  }
+
+  setMembers(members: readonly string[], holders: readonly string[] = members): void {
     this.members = members
+    this.holders = holders
     for (const name of this.peers.keys()) if (!members.includes(name)) this.forget(name)
   }
 
@@ -111,6 +137,25 @@ export class Membership {
   alive(now: number): NodeStatus[] {
     const heard = [...this.peers.values()].filter(({ heardAt }) => now - heardAt < this.timeoutMs)
     return heard.map(({ status }) => status)
+  }
+
+  /** The other holders that were heard within the timeout. */
+  aliveHolders(now: number): NodeStatus[] {
+    return this.alive(now).filter(({ name }) => this.holders.includes(name))
+  }
+
+  /** Whether enough of its holders are up for the group to have a leader. */
+  hasHolderMajority(now: number): boolean {
+    return this.aliveHolders(now).length + Number(this.isHolder) >= majorityOf(this.holders)
+  }
+
+  /** The holder that keeps a standby for `leader`: the next by name that could lead, so each node gets about one. */
+  heirOf(leader: NodeStatus, own: NodeStatus, now: number): string | undefined {
+    const names = [own, ...this.aliveHolders(now)]
+      .filter(({ name, problem, drained }) => name !== leader.name && !problem && !drained)
+      .map(({ name }) => name)
+      .sort()
+    return names.find((name) => name > leader.name) ?? names[0]
   }
 
   /** The nodes that are heard, but cannot be connected to, as when a firewall closes their port. */
@@ -139,7 +184,7 @@ export class Membership {
 
   /** Whether a majority has the data of this cluster. Empty nodes count as long as no node has other data. */
   isMajorityOf(clusterId: string, now: number): boolean {
-    const ids = this.alive(now).flatMap((status) => status.clusterId ?? [])
+    const ids = this.alive(now).flatMap(({ cluster }) => cluster?.clusterId ?? [])
     const same = ids.filter((id) => id === clusterId).length
     return same === ids.length ? this.hasMajority(now) : same + 1 >= this.majority
   }
@@ -151,69 +196,75 @@ export class Membership {
   }
 
   /**
-   * Whether a majority has lately named this node as the leader. Each of them supports no takeover until the
+   * Whether a majority of the holders has lately named this node as the leader. Each of them supports no takeover until the
    * timeout after it got the ping. The lease counts from when the ping was sent, so it ends before that.
    */
   hasLease(now: number): boolean {
-    let grants = 1
-    for (const { grantedAt, status } of this.peers.values()) {
-      if (now - grantedAt < status.timeoutMs) grants++
+    let grants = 0
+    for (const name of this.holders) {
+      const peer = this.peers.get(name)
+      if (name === this.name || (peer && now - peer.grantedAt < peer.status.timeoutMs)) grants++
     }
-    return grants >= this.majority
+    return grants >= majorityOf(this.holders)
   }
 
   /** Whether `leader` has been silent for half of the timeout, and this node would be the first to take over. */
   expectsToSucceed(leader: NodeStatus, own: NodeStatus, now: number): boolean {
-    const heard = this.alive(now + this.timeoutMs / 2)
-    if (heard.includes(leader) || heard.length + 1 < this.majority) return false
-    return own.problem === undefined && countBetter(heard, own, leader.successor) === 0
+    const heard = this.aliveHolders(now + this.timeoutMs / 2)
+    if (heard.includes(leader) || heard.length + 1 < majorityOf(this.holders)) return false
+    return own.problem === undefined && this.countBetter(heard, own, leader.successor) === 0
   }
 
-  /** Whether this node should take over now: a majority hears no leader, and better nodes had their turn. */
+  /** Whether this node should take over now: a majority of the holders hears no leader, and better ones had their turn. */
   shouldLead(own: NodeStatus, now: number): boolean {
-    const voters = this.alive(now).filter(({ leader }) => leader === undefined)
+    const others = this.aliveHolders(now)
+    const voters = others.filter(({ leader }) => leader === undefined)
     if (
       own.leader !== undefined ||
       own.problem !== undefined ||
-      voters.length + 1 < this.majority
+      !this.isHolder ||
+      voters.length + 1 < majorityOf(this.holders)
     ) {
       this.leaderlessSince = undefined
       return false
     }
-    // A node with an empty disk must not begin a new cluster if any other may have data.
-    const empty = voters.filter(({ clusterId }) => clusterId === undefined)
-    if (own.clusterId === undefined && empty.length + 1 < this.members.length) return false
+    // A node with an empty disk must not begin the group anew if any other may have its data.
+    const empty = voters.filter(({ isEmpty }) => isEmpty)
+    if (own.isEmpty && empty.length + 1 < this.holders.length) return false
     this.leaderlessSince ??= now
     // A better node may not have said yet that it misses the leader too.
-    const others = this.alive(now)
     const chosen = [own, ...others].find(({ successor }) => successor)?.successor
-    const better = countBetter(others, own, chosen)
+    const better = this.countBetter(others, own, chosen)
     const loads = others.filter(({ drained }) => !drained).map(leadsOf)
-    const isAnyUnheard = others.length + 1 < this.members.length
+    const isAnyUnheard = others.length + 1 < this.holders.length
     const leadsMore = leadsOf(own) > (isAnyUnheard ? 0 : Math.min(...loads))
     const waitsAtStart = leadsMore && !own.inService && chosen !== own.name
     return now - this.leaderlessSince >= (waitsAtStart ? spreadMs : better * turnMs)
   }
+
+  private countBetter(
+    others: readonly NodeStatus[],
+    own: NodeStatus,
+    chosen: string | undefined,
+  ): number {
+    return others.filter((other) => !other.problem && this.isBetter(other, own, chosen)).length
+  }
+
+  private isBetter(one: NodeStatus, other: NodeStatus, chosen: string | undefined): boolean {
+    if (one.name === chosen || other.name === chosen) return one.name === chosen
+    if (one.drained !== other.drained) return other.drained
+    const isLevel =
+      one.position.epoch === other.position.epoch &&
+      Math.abs(one.position.number - other.position.number) <= lagMax
+    if (isLevel && one.hasStandby !== other.hasStandby) return one.hasStandby
+    if (isLevel && leadsOf(one) !== leadsOf(other)) return leadsOf(one) < leadsOf(other)
+    if (!isSame(one.position, other.position)) return isBefore(other.position, one.position)
+    return this.holders.indexOf(one.name) < this.holders.indexOf(other.name)
+  }
 }
 
-function countBetter(
-  others: readonly NodeStatus[],
-  own: NodeStatus,
-  chosen: string | undefined,
-): number {
-  return others.filter((other) => other.problem === undefined && isBetter(other, own, chosen))
-    .length
-}
-
-function isBetter(one: NodeStatus, other: NodeStatus, chosen: string | undefined): boolean {
-  if (one.name === chosen || other.name === chosen) return one.name === chosen
-  if (one.drained !== other.drained) return other.drained
-  const isLevel =
-    one.position.epoch === other.position.epoch &&
-    Math.abs(one.position.number - other.position.number) <= lagMax
-  if (isLevel && leadsOf(one) !== leadsOf(other)) return leadsOf(one) < leadsOf(other)
-  if (isSame(one.position, other.position)) return one.name < other.name
-  return isBefore(other.position, one.position)
+function majorityOf(names: readonly string[]): number {
+  return (names.length >> 1) + 1
 }
 
 function leadsOf({ leads = 0 }: NodeStatus): number {

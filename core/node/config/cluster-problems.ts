@@ -12,7 +12,7 @@ export function findClusterProblems(config: Config, complain: Complain): void {
   const key = 'cluster_formation.target_cluster_size_hint'
   if (config[key] > 2) return
   if (config[key] === 2 || isClustered(config) || isFurtherPod(config))
-    complain(key, `${key} must be from 3 to 5 for a cluster, and 1 is only for a single node`)
+    complain(key, `${key} must be from 3 to 15 for a cluster, and 1 is only for a single node`)
 }
 
 /** It would be a broker of its own behind the same service. */
@@ -38,7 +38,7 @@ function checkList(config: Config, complain: Complain): void {
   } else if (!isThisNode(config, first)) {
     complain(
       key,
-      `${key} names only ${first}, which is not this node, so the two would be brokers of their own. ${forOne}. For a cluster, list three to five nodes: cluster.nodes = ${first},rabbit@HOST2,rabbit@HOST3`,
+      `${key} names only ${first}, which is not this node, so the two would be brokers of their own. ${forOne}. For a cluster, list at least three nodes: cluster.nodes = ${first},rabbit@HOST2,rabbit@HOST3`,
     )
   }
 }

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import type { Arena } from '../../../shared/bus/arena.ts'
 import { IdleSlabs } from '../../../shared/bus/idle-slabs.ts'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
-import { shardGroups } from '../../../shared/config/cluster-settings.ts'
+import { memoryShares } from '../../../shared/config/cluster-settings.ts'
 import type { Config } from '../../../shared/config/schema.ts'
 import type { Log } from '../../../shared/log.ts'
 import { pageDiscarder } from '../../../shared/system/allocator.ts'
@@ -83,7 +83,7 @@ export class Alarms {
     this.arena = arena
     this.words = new Int32Array(nodeWords)
     this.events = events
-    this.memoryWatch = new MemoryWatch(options.watermarkBytes, shardGroups(options.config))
+    this.memoryWatch = new MemoryWatch(options.watermarkBytes, memoryShares(options.config))
     this.idleSlabs = new IdleSlabs(arena, pageDiscarder())
     this.availableBytes = availableBytes(options.config)
     this.diskWatch = new DiskWatch(options.diskLimitBytes)
@@ -111,7 +111,7 @@ export class Alarms {
   setLimits(watermarkBytes: number, diskLimitBytes: number): void {
     this.memoryWatch.watermark = watermarkBytes
     this.diskWatch.limitBytes = diskLimitBytes
-    const groups = shardGroups(this.options.config)
+    const groups = memoryShares(this.options.config)
     this.arena.allow(arenaBytes(watermarkBytes / groups, this.availableBytes / groups))
     if (this.timer === undefined) return
     this.watchMemory()
@@ -152,7 +152,7 @@ export class Alarms {
     if (change === undefined) return
     const { config, log } = this.options
     const { watermark } = this.memoryWatch
-    const groups = shardGroups(config)
+    const groups = memoryShares(config)
     const inMebibytes = (bytes: number): string => `${Math.round(bytes / 1024 / 1024)} MiB`
     const share =
       groups === 1 ? '' : ` (or ${inMebibytes(watermark / groups)} by the messages of this group)`

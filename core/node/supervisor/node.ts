@@ -5,7 +5,7 @@ import { extname } from 'node:path'
 import type { Audit } from '../../../shared/audit.ts'
 import type { CommandAnswer, CommandName, CommandOf } from '../../../shared/bus/commands.ts'
 import type { ClusterReport } from '../../../shared/cluster.ts'
-import { shardGroups } from '../../../shared/config/cluster-settings.ts'
+import { memoryShares } from '../../../shared/config/cluster-settings.ts'
 import { loadsDefinitions } from '../../../shared/config/definitions-settings.ts'
 import type { Config } from '../../../shared/config/schema.ts'
 import type { SendCommand } from '../../../shared/definitions/import.ts'
@@ -181,7 +181,7 @@ async function configFor(
 function resourcesOf(config: Config) {
   const available = availableBytes(config)
   // The arenas of all groups must fit into the machine together, or the system would refuse to start a process.
-  const share = available / shardGroups(config)
+  const share = available / memoryShares(config)
   return {
     watermarkBytes: highWatermarkBytes(config, available),
     diskLimitBytes: diskLimitBytes(config, available),

@@ -7,7 +7,7 @@ import { createDoorbell } from '../../../shared/bus/doorbell.ts'
 import { createDurableWords } from '../../../shared/bus/link.ts'
 import type { ShardStart } from '../../../shared/bus/mail.ts'
 import { createRing } from '../../../shared/bus/ring.ts'
-import { shardGroups } from '../../../shared/config/cluster-settings.ts'
+import { memoryShares } from '../../../shared/config/cluster-settings.ts'
 import type { Config } from '../../../shared/config/schema.ts'
 import { createRateMemory } from '../../shard/state/publish-rates.ts'
 import { createShardCounters } from '../../shard/state/shard-counters.ts'
@@ -61,7 +61,7 @@ export function shardStarts(
     indexes.map((to) => (from === to ? undefined : createRing(peerRingWords))),
   )
   // One node may come to lead all groups, each with an arena of its own.
-  const leaders = shardGroups(config)
+  const leaders = memoryShares(config)
   const rates = createRateMemory()
   return indexes.map((shard) => ({
     shard,

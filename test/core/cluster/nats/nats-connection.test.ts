@@ -148,7 +148,7 @@ test('what is no notice is ignored', async () => {
   const login = { host: '127.0.0.1', port: 1, user: 'u', password: () => undefined }
   const events = { onNotice, onOffer: () => {}, onSlowStart: () => {} }
   const plain = { salt: 0, members: () => [1], acceptsCompression: false }
-  await JetStreamFeed.open({ login, name: 'feed', replicas: undefined, ...plain, ...events })
+  await JetStreamFeed.open({ login, name: 'feed', mayCreate: false, ...plain, ...events })
   const notice = { about: 'committed', id: { epoch: 65, number: 1 } }
   for (const text of ['x', 'null', '{"about":"committed"}', JSON.stringify(notice)])
     subscribe.mock.lastCall?.[1]({ subject: '', header: '', data: Buffer.from(text) })

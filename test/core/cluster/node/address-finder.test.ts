@@ -12,11 +12,11 @@ const key = Buffer.alloc(32, 'key')
 /** Node a looks for node b while no name server answers. `listener` is the node that really has b's port. */
 async function search(listener = 'b@pod-b') {
   const b = { name: 'b@pod-b', host: 'pod-b', port: await freePort() }
-  const other = new NodeLinks({ ...b, name: listener, host: '127.0.0.1' }, key, 1)
+  const other = new NodeLinks({ ...b, name: listener, host: '127.0.0.1' }, key)
   const server = await other.listen(async (_, socket) => void socket.resume())
   const lookup = vi.spyOn(dns, 'lookup').mockReturnValue(new Promise(() => {}))
   syncBuiltinESMExports()
-  const links = new NodeLinks({ name: 'a@pod-a', host: 'pod-a', port: 1 }, key, 1)
+  const links = new NodeLinks({ name: 'a@pod-a', host: 'pod-a', port: 1 }, key)
   const members = { nodes: [links.own, b] } as unknown as MemberList
   const stop = async (): Promise<void> => {
     other.drop(links.own.name)

@@ -11,7 +11,7 @@ import { freePort } from '../../../support/free-port.ts'
 /** A node that answers each link with the port that it comes from. */
 async function listening(): Promise<{ links: NodeLinks; server: Server }> {
   const own = { name: 'a@127.0.0.1', host: '127.0.0.1', port: await freePort() }
-  const links = new NodeLinks(own, Buffer.alloc(32, 'key'), 1)
+  const links = new NodeLinks(own, Buffer.alloc(32, 'key'))
   const server = await links.listen((_, socket) => writeFrame(socket, socket.remotePort))
   onTestFinished(() => {
     links.drop(own.name)
@@ -143,10 +143,4 @@ test('a node of another protocol is refused, and both nodes are told what to do'
   // Release 7c31f837 gives no advice in its own refusal.
   Object.assign(other, { refusalOf: () => 'it is a with protocol 8, but this node has protocol 9' })
   expect(await refusalBy(other, links)).toHaveLength(2)
-})
-
-test('a node that differs only in cluster.leaders is not told to upgrade', async () => {
-  const { own } = (await listening()).links
-  const opened = new NodeLinks(own, Buffer.alloc(32, 'key'), 3).open(own, { purpose: 'pings' })
-  await expect(opened).rejects.toThrow(/but this node has protocol \d+ and cluster.leaders = 3$/)
 })

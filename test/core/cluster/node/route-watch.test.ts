@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { describeMember } from '../../../../core/cluster/node/member-views.ts'
+import { describeNode } from '../../../../core/cluster/node/member-views.ts'
 import { RouteWatch } from '../../../../core/cluster/node/route-watch.ts'
 import type { NodeStatus } from '../../../../core/cluster/rules/membership.ts'
 
@@ -9,15 +9,15 @@ function reports(at: (second: number) => { isHeard?: boolean; problem?: string }
   return [...Array(60).keys()].filter((second) => {
     const { isHeard, problem } = at(second)
     const heard = new Set(isHeard ? ['b'] : [])
-    return watch.look([{ name: 'b', problem }], heard, second * 1000).includes('b')
+    return watch.look([{ name: 'b', nodeProblem: problem }], heard, second * 1000).includes('b')
   })
 }
 
-test('a node that is up but sends no notices is reported once for each silence', () => {
+test('a node that is up but sends no beats is reported once for each silence', () => {
   expect(reports(() => ({}))).toEqual([10])
   expect(reports((second) => ({ isHeard: second === 30 }))).toEqual([10, 41])
   expect(reports((second) => ({ isHeard: second % 10 === 0 }))).toEqual([])
-  expect(reports(() => ({ problem: 'it copies the data' }))).toEqual([])
+  expect(reports(() => ({ problem: 'it waits for its nats-server' }))).toEqual([])
 })
 
 test.each<[string, Record<string, string[]>, string[]]>([
@@ -32,6 +32,6 @@ test.each<[string, Record<string, string[]>, string[]]>([
     (name) =>
       ({ ...common, name, epoch: 66, unrouted: unrouted[name] ?? [] }) as unknown as NodeStatus,
   )
-  const members = [...'abc'].map((name) => describeMember(name, statuses[1], statuses))
+  const members = [...'abc'].map((name) => describeNode(name, statuses[1], statuses))
   expect(members.filter(({ problem }) => problem).map(({ name }) => name)).toEqual(notCounted)
 })

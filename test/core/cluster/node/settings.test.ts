@@ -74,7 +74,7 @@ test.each([
 })
 
 test.each([
-  [['cluster.nodes=a@x,b@y'], /three to five/],
+  [['cluster.nodes=a@x,b@y'], /3 to 15/],
   [['cluster.nodes=a@x,b@x,c@y'], /address of its own/],
   [['cluster.nodes=x,y,z'], /name@host/],
   [['cluster.nodes=a@x,b@y,c@z', 'cluster.secret=short'], /cluster.secret/],
@@ -122,8 +122,9 @@ test('a cluster is formed by all of its nodes, and another node has to be let in
     const formation = new Formation(
       config,
       createLog(() => {}),
+      { groups: 3, zone: undefined, stored: [] },
     )
-    const links = new NodeLinks(await formation.findOwn(), Buffer.alloc(32, 'right'), 1)
+    const links = new NodeLinks(await formation.findOwn(), Buffer.alloc(32, 'right'))
     const server = await links.listen((_, socket) =>
       writeFrame(socket, formation.answer).finally(() => socket.destroySoon()),
     )
@@ -133,7 +134,7 @@ test('a cluster is formed by all of its nodes, and another node has to be let in
   const [a, b, d] = [await start('abc'), await start('bca'), await start('dab')]
   for (const { ask } of [a, b]) await expect(ask()).rejects.toThrow(/c@\S+ cannot be reached/)
   await expect(d.ask()).rejects.toThrow(/a@\S+ has other nodes/)
-  await expect(d.formation.ask(new NodeLinks(d.own, Buffer.alloc(32, 'wrong'), 1))).rejects.toThrow(
+  await expect(d.formation.ask(new NodeLinks(d.own, Buffer.alloc(32, 'wrong')))).rejects.toThrow(
     /another cluster.secret/,
   )
   const list = await (await start('cba')).ask()

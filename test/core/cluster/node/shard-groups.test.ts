@@ -1,19 +1,12 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { BrokerMemory } from '../../../../core/cluster/node/broker-memory.ts'
-import type { ClusterDirectory } from '../../../../core/cluster/node/cluster-directory.ts'
-import {
-  admitRegistry,
-  checkGroups,
-  factsFile,
-} from '../../../../core/cluster/node/cluster-directory.ts'
+import { admitRegistry } from '../../../../core/cluster/node/cluster-directory.ts'
 import { MemoryWatch } from '../../../../core/node/supervisor/memory-watch.ts'
 import { nodeDisk } from '../../../../core/store/files/disk.ts'
 import { slabBytes } from '../../../../shared/bus/arena.ts'
-import type { ClusterMember } from '../../../../shared/cluster.ts'
-import { actionRefusal, leaderMoves } from '../../../../shared/cluster.ts'
 
 function replica(): string {
   const folder = mkdtempSync(join(tmpdir(), 'warren-test-'))
@@ -22,39 +15,10 @@ function replica(): string {
   return folder
 }
 
-function members(...leads: (number[] | Partial<ClusterMember>)[]): ClusterMember[] {
-  return leads.map((each, index) => ({
-    name: 'abcd'[index],
-    ...(Array.isArray(each) ? { groups: each } : each),
-  })) as ClusterMember[]
-}
-
 test('shards take no declarations from a registry that is older than one they have had', () => {
   const folder = replica()
   const admitted = [66, 1027, 1027, 130].map((epoch) => admitRegistry(nodeDisk, folder, epoch))
   expect(admitted).toEqual([true, true, true, false])
-})
-
-test('a node does not start with another number of leaders than its data has', () => {
-  const directory = { path: '/data', replica: replica() } as ClusterDirectory
-  checkGroups(directory, 3)
-  writeFileSync(factsFile(directory.replica), '{"groups":1}')
-  checkGroups(directory, 1)
-  expect(() => checkGroups(directory, 3)).toThrow(/cluster.leaders = 1: for 3, restore a backup/)
-})
-
-test('leaders are spread over the nodes that are fit, and the registry stays where it is', () => {
-  expect(leaderMoves(members([0, 1, 2], [], [])).map(({ group }) => group)).toEqual([2, 1])
-  expect(leaderMoves(members([0, 2], { drained: true }, [1]))).toEqual([])
-  expect(leaderMoves(members([0, 2], { problem: 'it is catching up' }, [1], []))).toEqual([
-    { group: 2, from: 'a', to: 'd' },
-  ])
-  expect(leaderMoves(members([0], [1], [2]), 'b').map(({ group }) => group)).toEqual([0, 2])
-})
-
-test('a node that leads any group cannot leave', () => {
-  expect(actionRefusal(members([0], [1], [2], []), 'leave', 'b')).toMatch(/drain it first/)
-  expect(actionRefusal(members([0], [1], [2], []), 'leave', 'd')).toBeUndefined()
 })
 
 test('the messages of one group may take only its share of the watermark, which its arena has room for', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { NodeStatus } from '../../../../core/cluster/rules/membership.ts'
+import type { ClusterFacts, NodeStatus } from '../../../../core/cluster/rules/membership.ts'
 import { Membership } from '../../../../core/cluster/rules/membership.ts'
 
 function status(name: string, changes: Partial<NodeStatus> = {}): NodeStatus {
@@ -10,7 +10,6 @@ function status(name: string, changes: Partial<NodeStatus> = {}): NodeStatus {
     drained: false,
     timeoutMs: 1500,
     position,
-    clusterId: 'one',
     ...changes,
   } as NodeStatus
 }
@@ -43,11 +42,11 @@ test.each([
 
 test('an empty node does not lead beside one that has data', () => {
   const membership = hearing(status('c', { problem: 'it waits' }))
-  expect(membership.shouldLead(status('b', { clusterId: undefined }), 1000)).toBe(false)
+  expect(membership.shouldLead(status('b', { isEmpty: true }), 1000)).toBe(false)
 })
 
 test('an empty node does not lead while it does not hear all others', () => {
-  const [a, b, c] = [...'abc'].map((name) => status(name, { clusterId: undefined })) as [
+  const [a, b, c] = [...'abc'].map((name) => status(name, { isEmpty: true })) as [
     NodeStatus,
     NodeStatus,
     NodeStatus,
@@ -99,7 +98,11 @@ test.each([
   [['other', undefined], false],
   [['other', 'one'], true],
 ])('beside nodes with the data of %j, the own cluster has a majority: %s', (ids, expected) => {
-  const others = ids.map((clusterId, index) => status(index === 0 ? 'a' : 'c', { clusterId }))
+  const others = ids.map((clusterId, index) =>
+    status(index === 0 ? 'a' : 'c', {
+      cluster: clusterId === undefined ? undefined : ({ clusterId } as ClusterFacts),
+    }),
+  )
   expect(hearing(...others).isMajorityOf('one', 0)).toBe(expected)
 })
 
@@ -132,4 +135,33 @@ test('a node counts itself as unreachable only if a majority says so, which can 
   expect(hearing(a, c).isUnreachable(0)).toBe(true)
   expect(hearing(a).isUnreachable(0)).toBe(false)
   expect(hearing(a, status('c', { unreachable: ['a'] })).isUnreachable(0)).toBe(false)
+})
+
+/** Node b of five, of which it holds a group with d and e. */
+function holding(...others: NodeStatus[]): Membership {
+  const membership = hearing()
+  membership.setMembers([...'abcde'], [...'bde'])
+  for (const other of others) membership.hear(other, 0, 0)
+  return membership
+}
+
+test('only the holders of a group count for its takeover and its lease', () => {
+  expect(holding(status('a'), status('c')).shouldLead(status('b'), 0)).toBe(false)
+  expect(holding(status('d')).shouldLead(status('b'), 0)).toBe(true)
+  const naming = (name: string) => status(name, { leader: 'b' })
+  expect(holding(naming('a'), naming('c')).hasLease(0)).toBe(false)
+  expect(holding(naming('e')).hasLease(0)).toBe(true)
+})
+
+test('a node that holds no replica never takes over', () => {
+  const membership = hearing(status('a'), status('c'))
+  membership.setMembers([...'abcd'], [...'acd'])
+  expect([0, 1400].map((now) => membership.shouldLead(status('b'), now))).toEqual([false, false])
+})
+
+test('the holder with the standby gets the first turn, and that is the next fit one behind the leader', () => {
+  expect(holding(status('d', { hasStandby: true })).shouldLead(status('b'), 0)).toBe(false)
+  const heirOf = (leader: string, e = {}) =>
+    holding(status('a'), status('d'), status('e', e)).heirOf(status(leader), status('b'), 0)
+  expect([heirOf('d'), heirOf('e'), heirOf('d', { drained: true })]).toEqual(['e', 'b', 'b'])
 })
