@@ -37,13 +37,13 @@ import type { ClusterClock } from '../rules/cluster-clock.ts'
 import type { MemberList, NodeAddress } from '../rules/member-list.ts'
 import { describeChange, findNode, namesOf } from '../rules/member-list.ts'
 import type { ClusterFacts, NodeFacts, NodeStatus } from '../rules/membership.ts'
+import { Admission } from './admission.ts'
 import { BrokerMemory } from './broker-memory.ts'
 import type { CertificateWatch } from './certificate-watch.ts'
 import type { ClientService } from './client-service.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import { knownFacts, readClusterFacts, writeIdentity } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
-import { ConditionTimer } from './condition-timer.ts'
 import type { MembersAnswer } from './formation.ts'
 import { readFrame, writeFrame } from './frames.ts'
 import { FreeSpaceWatch } from './free-space-watch.ts'
@@ -108,8 +108,7 @@ export class ClusterNode {
   private readonly changes: MemberChanges
   private readonly spread: LeaderSpread = new LeaderSpread()
   private readonly server: ServerKeeper
-  private readonly leaderless: ConditionTimer = new ConditionTimer()
-  private readonly shutOut: ConditionTimer = new ConditionTimer()
+  private readonly admission: Admission
   private readonly freeSpace: FreeSpaceWatch = new FreeSpaceWatch()
   private readonly memory: BrokerMemory = new BrokerMemory()
   private readonly logForwarder: LogForwarder = new LogForwarder((lines) => this.forwardLog(lines))
@@ -118,12 +117,9 @@ export class ClusterNode {
   private readonly askedReplicas: number | undefined
   private resident = { bytes: 0, at: Number.NEGATIVE_INFINITY }
   private cluster: ClusterFacts | undefined
-  private paused = true
-  private hasServed = false
   private drained = false
   private isFavoured = false
   private stopping = false
-  private takesClients = false
   private announced = ''
 
   constructor(parts: ClusterNodeParts) {
@@ -135,6 +131,7 @@ export class ClusterNode {
     this.cluster = knownFacts(parts.directory.path)
     this.groups = Array.from({ length }, (_, group) => this.createGroup(group))
     this.first = this.group(registryGroup)
+    this.admission = new Admission({ ...parts, groups: this.groups })
     const { membership } = this.first
     this.changes = new MemberChanges({
       ...parts,
@@ -182,8 +179,8 @@ export class ClusterNode {
       facts: (now) => this.facts(now),
       cluster: () => this.cluster,
       problem: (now) => this.problem(group, now),
-      whyPaused: () => (this.paused ? this.whyPaused() : undefined),
-      hasServed: () => this.hasServed,
+      whyPaused: () => this.admission.whyPaused(),
+      hasServed: () => this.admission.hasServed,
       survivors: () => this.survivors(),
       describeMembers: (now) =>
         group === registryGroup
@@ -487,16 +484,10 @@ export class ClusterNode {
     )
   }
 
-  private unheardNodes(): string[] {
-    const { members, own } = this.parts.plan
-    const alive = [own, ...this.first.membership.alive(performance.now())].map(({ name }) => name)
-    return members.nodes.map(({ name }) => name).filter((name) => !alive.includes(name))
-  }
-
   /** A new leader knows no clients of a node that is down, so the other leaders have to forget them too. */
   private dropUnheard(): void {
-    if (this.groups.length === 1 || this.paused) return
-    for (const name of this.unheardNodes()) this.parts.links.drop(name)
+    if (this.groups.length === 1 || this.admission.isPaused) return
+    for (const name of this.admission.unheardNodes()) this.parts.links.drop(name)
   }
 
   private survivors(): Survivors {
@@ -504,7 +495,7 @@ export class ClusterNode {
     const nodes = [this.facts(now), ...this.first.membership.alive(now)]
     const gateways = nodes.filter((node) => node.inService).length
     // A drained node is not in service either, but has followed until now.
-    return { gateways, isRestart: gateways === 0 && this.paused }
+    return { gateways, isRestart: gateways === 0 && this.admission.isPaused }
   }
 
   private facts(now: number): NodeFacts {
@@ -573,20 +564,6 @@ export class ClusterNode {
     return undefined
   }
 
-  private unreachableLeader(now: number): string | undefined {
-    return this.groups.map((group) => group.unreachableLeader(now)).find(Boolean)
-  }
-
-  private whyPaused(): string {
-    const down = this.unheardNodes()
-    const problems = this.groups.map((group) => group.problem(performance.now()))
-    const leader = this.unreachableLeader(performance.now())
-    const lack = leader ? `it cannot connect to the leader ${leader}` : 'it waits for a leader'
-    const state = problems.find(Boolean) ?? lack
-    const missing = down.length > 0 ? `, and does not hear ${down.join(', ')}` : ''
-    return `node ${this.parts.plan.own.name} is paused: ${state}${missing}`
-  }
-
   private update(): void {
     const { groups } = this
     const { clock } = this.parts
@@ -611,26 +588,8 @@ export class ClusterNode {
     if (news !== this.announced) this.pings.sendNow()
     this.announced = news
 
-    const { membership } = this.first
-    // A leader that nobody can reach gives up after one timeout. The clients of this node should outlast that.
-    const shutOutMs = this.shutOut.observe(this.unreachableLeader(now) !== undefined, now)
-    const isCutOff =
-      statuses.some(({ leader }) => leader === undefined) ||
-      !membership.hasMajority(now) ||
-      shutOutMs > this.parts.plan.timeoutMs
-    if (this.leaderless.observe(isCutOff, now) > membership.longestTimeoutMs(now))
-      this.paused = true
-    else if (!isCutOff && groups.every((group) => group.claimant(now)?.serving)) this.paused = false
-    this.hasServed ||= !this.paused
+    this.admission.update(now)
     for (const group of groups) group.wake()
-
-    const takesClients = !this.paused && !this.drained
-    if (takesClients === this.takesClients || this.stopping) return
-    this.takesClients = takesClients
-    const { service, log } = this.parts
-    if (takesClients) return void service.open()
-    const reason = this.paused ? this.whyPaused() : 'Node was put into maintenance mode'
-    log.warn(`clients are disconnected and refused: ${reason}`)
-    void service.close(reason)
+    if (!this.stopping) this.admission.apply(this.drained)
   }
 }
