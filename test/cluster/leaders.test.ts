@@ -2,7 +2,8 @@
 
 import type { ConfirmChannel } from 'amqplib'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { receivedQueues, sessionQueue, sharedQueue } from '../../gateways/mqtt/mapping/topic.ts'
+import { sessionQueue, sharedQueue } from '../../gateways/mqtt/mapping/topic.ts'
+import { receivedQueues } from '../../shared/message/mqtt-qos2-queues.ts'
 import { placeQueue } from '../../shared/placement.ts'
 import { runWarren } from '../support/run-warren.ts'
 import { connectAsGuest } from '../support/stream-library.ts'

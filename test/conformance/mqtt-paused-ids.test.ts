@@ -1,7 +1,7 @@
 // An operator has paused the queue in which an MQTT session keeps the ids of the QoS 2 messages that it has published.
 
 import { expect, onTestFinished, test } from 'vitest'
-import { receivedQueue } from '../../gateways/mqtt/mapping/topic.ts'
+import { receivedQueue } from '../../shared/message/mqtt-qos2-queues.ts'
 import { startWarren } from '../support/broker.ts'
 import { connectPacket, MqttClients } from '../support/mqtt-clients.ts'
 

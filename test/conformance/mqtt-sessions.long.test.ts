@@ -4,12 +4,12 @@ import { connect as amqpConnect } from 'amqplib'
 import type { Packet } from 'mqtt-packet'
 import { generate } from 'mqtt-packet'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { sessionQueue } from '../../gateways/mqtt/mapping/topic.ts'
 import {
   givenQueues,
   receivedQueue,
   receivedQueues,
-  sessionQueue,
-} from '../../gateways/mqtt/mapping/topic.ts'
+} from '../../shared/message/mqtt-qos2-queues.ts'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import {

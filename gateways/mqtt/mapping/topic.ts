@@ -3,7 +3,6 @@
 import { createHash } from 'node:crypto'
 import { utf8Size } from '../../../shared/bytes/utf8.ts'
 import { isFilter } from '../../../shared/message/mqtt-topic.ts'
-import { placeQueue } from '../../../shared/placement.ts'
 import { lineBreak } from '../../../shared/topology/line-breaks.ts'
 
 /** The longest name of a queue, in bytes. */
@@ -42,42 +41,6 @@ export function directQueue(session: string): string {
   return `mqtt-subscription-${session}qos0`
 }
 
-/**
- * The first of the queues that remember the QoS 2 messages which a client has published and not
- * released.
- */
-export function receivedQueue(session: string): string {
-  return `mqtt-subscription-${session}qos2`
-}
-
-/** The names of all these queues, by the shard that each is on. */
-export function receivedQueues(vhost: string, session: string, shards: number): string[] {
-  return namesByShard(vhost, receivedQueue(session), shards)
-}
-
-/**
- * The names of the queues for messages that shared subscriptions have given to a session, by the
- * shard that each is on.
- */
-export function givenQueues(vhost: string, session: string, shards: number): string[] {
-  return namesByShard(vhost, `mqtt-subscription-${session}given`, shards)
-}
-
-/** The name `first`, and others like it: one for each shard. */
-function namesByShard(vhost: string, first: string, shards: number): string[] {
-  const names: string[] = new Array<string>(shards).fill('')
-  names[placeQueue(vhost, first, shards)] = first
-  let left = shards - 1
-  for (let i = 1; left > 0 && i < suffixMax; i++) {
-    const name = `${first}-${i}`
-    const shard = placeQueue(vhost, name, shards)
-    if (names[shard] !== '') continue
-    names[shard] = name
-    left--
-  }
-  return names
-}
-
 /** The queue that the members of a shared subscription consume from. */
 export function sharedQueue({ group, filter }: SharedFilter): string {
   const name = `mqtt-shared-${group}/${filter}`
@@ -109,5 +72,3 @@ export function matches(filter: string, topic: string): boolean {
 }
 
 const sharePrefix = '$share/'
-/** How many names are tried until every shard has a queue. */
-const suffixMax = 100_000

@@ -1,6 +1,7 @@
 // Lists, shows, stores and ends the stored sessions of clients for operators.
 
 import type { Refusal } from '../../../shared/errors.ts'
+import { givenQueues } from '../../../shared/message/mqtt-qos2-queues.ts'
 import { sessionName } from '../../../shared/message/mqtt-session-name.ts'
 import { nodeUser } from '../../../shared/topology/permissions.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
@@ -17,7 +18,7 @@ import type {
 } from '../../host/mqtt-state.ts'
 import type { MqttSettings } from '../mapping/settings.ts'
 import { readSettings } from '../mapping/settings.ts'
-import { directQueue, givenQueues, sessionQueue } from '../mapping/topic.ts'
+import { directQueue, sessionQueue } from '../mapping/topic.ts'
 import { AbsentClient, busHostOf } from '../session/absent-client.ts'
 import { describeSubscription } from '../session/client-facts.ts'
 import type { SessionRecord, StoredSession } from '../session/session-record.ts'

@@ -2,6 +2,7 @@
 // reach it and the shards.
 
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
+import { receivedQueue } from '../../../shared/message/mqtt-qos2-queues.ts'
 import { mapKey } from '../../../shared/text-map.ts'
 import type { ChannelEvents } from '../../bus/bus-channel.ts'
 import { BusChannel } from '../../bus/bus-channel.ts'
@@ -13,7 +14,6 @@ import { ackSizeMax, writeAck } from '../codec/encoder.ts'
 import type { ServerPacket } from '../codec/packets.ts'
 import { generatePacket } from '../codec/packets.ts'
 import type { MqttSettings } from '../mapping/settings.ts'
-import { receivedQueue } from '../mapping/topic.ts'
 import type { Counters } from './counters.ts'
 import type { MessageView } from './message-view.ts'
 import type { PublishForm } from './publish-writer.ts'

@@ -3,15 +3,9 @@
 // queue, so most are neighbours and do not collide.
 
 import { noDoubles } from '../../../shared/bytes/empty.ts'
+import { idsOfGivenQueues, idsOfOwnQueue } from '../../../shared/message/mqtt-qos2-queues.ts'
 
 const firstCapacity = 16
-/** This many ids, from 1 on, are for messages of the session's own queue. */
-const idsOfOwnQueue = 49_152
-/**
- * The next ones are for messages that shared subscriptions have given to the session. Each shard
- * has a queue for these, and an equal part of the ids.
- */
-const idsOfGivenQueues = 8192
 const capacityMax = 65536
 const free = 0
 
@@ -128,22 +122,6 @@ export class Inflight {
       this.positions[slot] = positions[from] as number
     }
   }
-}
-
-/**
- * The packet id of a message by its position in a queue (from 1 on). `givenShard` is -1 for the
- * session's own queue, else the shard whose queue of given messages it is.
- */
-export function idOfPosition(position: number, givenShard: number, shards: number): number {
-  if (givenShard < 0) return ((position - 1) % idsOfOwnQueue) + 1
-  const each = Math.floor(idsOfGivenQueues / shards)
-  return idsOfOwnQueue + givenShard * each + ((position - 1) % each) + 1
-}
-
-/** The queue that a packet id belongs to, as `givenShard` of `idOfPosition`. */
-export function givenShardOf(packetId: number, shards: number): number {
-  if (packetId <= idsOfOwnQueue) return -1
-  return Math.floor((packetId - idsOfOwnQueue - 1) / Math.floor(idsOfGivenQueues / shards))
 }
 
 function collides(ids: Uint16Array, capacity: number): boolean {

@@ -6,8 +6,8 @@
 
 import { Outcome } from '../../../shared/bus/wire.ts'
 import type { Refusal } from '../../../shared/errors.ts'
+import { givenQueues } from '../../../shared/message/mqtt-qos2-queues.ts'
 import { Reason } from '../codec/constants.ts'
-import { givenQueues } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
 import { declareQueue } from './queue-requests.ts'
 
