@@ -12,6 +12,10 @@ export interface ClusterMember {
   readonly groups?: readonly number[]
   /** The groups of which it holds a replica. */
   readonly replicas: readonly number[]
+  /** Those of them in which it counts for the majority. */
+  readonly inSync?: readonly number[]
+  /** How many holders each group is to have, as far as there are nodes. It is the same for all members. */
+  readonly wantedHolders?: number
   readonly drained: boolean
   /** It gives away its replicas, and is then removed. */
   readonly isLeaving?: boolean
@@ -59,6 +63,7 @@ export interface ProcessFacts {
   readonly memoryUsed: number
   readonly memoryLimit: number
   readonly diskFree: number | undefined
+  readonly diskTotal?: number | undefined
   readonly diskLimit: number
   readonly processors: number
   readonly dataDir: string

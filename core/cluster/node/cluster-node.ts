@@ -529,6 +529,7 @@ export class ClusterNode {
         memoryUsed: this.resident.bytes,
         memoryLimit: live.memoryLimit,
         diskFree: this.freeSpace.freeBytes,
+        diskTotal: this.freeSpace.totalBytes,
         diskLimit: live.diskLimit,
         logFiles: live.logFiles,
         tags: live.values.node_tags ?? [],

@@ -2,7 +2,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises'
 import { DiskShortage, diskShortage } from '../../node/supervisor/disk-watch.ts'
-import { freeBytes } from '../../store/files/free-space.ts'
+import { readVolume } from '../../store/files/free-space.ts'
 
 const lookMs = 250
 const lookWhileLowMs = 50
@@ -13,6 +13,7 @@ const restartBytes = 200e6
 
 export class FreeSpaceWatch {
   freeBytes: number | undefined
+  totalBytes: number | undefined
   /** Less than `disk_free_limit` is free. */
   isLow = false
   shortage: number = DiskShortage.none
@@ -24,12 +25,14 @@ export class FreeSpaceWatch {
   async watch(folder: string, limitBytes: () => number): Promise<never> {
     let wasFull = false
     for (; ; await delay(this.isLow ? lookWhileLowMs : lookMs)) {
-      const free = await freeBytes(folder)
-      if (free === undefined) continue
+      const volume = await readVolume(folder)
+      if (volume === undefined) continue
+      const free = volume.freeBytes
       const isFull = free < fullBytes
       if (isFull && !wasFull) this.timesFull++
       wasFull = isFull
       this.freeBytes = free
+      this.totalBytes = volume.totalBytes
       this.isLow = free < limitBytes()
       this.lacksRoom = this.isLow && free < restartBytes
       this.shortage = diskShortage(free, limitBytes())

@@ -95,7 +95,7 @@ function routeProblem(
 export function withGroups(
   node: ClusterMember,
   views: readonly (readonly ClusterMember[])[],
-  { move, leaving }: MemberList,
+  { move, leaving, replicas: wantedHolders }: MemberList,
 ): ClusterMember {
   const own = views.flatMap((view) => view.filter(({ name }) => name === node.name))
   const groupsOf = (some: ClusterMember[]): number[] => some.flatMap(({ replicas }) => replicas)
@@ -105,6 +105,8 @@ export function withGroups(
     ...node,
     groups: groupsOf(own.filter(({ role }) => role === 'leader')),
     replicas: groupsOf(own),
+    inSync: groupsOf(own.filter(({ problem }) => !problem)),
+    wantedHolders,
     isLeaving: leaving === node.name,
     problem: [...lasting, node].find(({ problem }) => problem)?.problem,
     lag: lags.includes(undefined) ? undefined : Math.max(...(lags as number[])),

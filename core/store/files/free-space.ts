@@ -3,13 +3,14 @@
 import { statfs } from 'node:fs/promises'
 import { volumeOf } from '../../../shared/volume.ts'
 
-/** Bytes that are free for this process; undefined if the system does not tell. */
+/** Undefined if the system does not tell. */
+export function readVolume(path: string): Promise<ReturnType<typeof volumeOf> | undefined> {
+  return statfs(path).then(volumeOf, () => undefined)
+}
+
+/** Bytes that are free for this process. */
 export async function freeBytes(path: string): Promise<number | undefined> {
-  try {
-    return volumeOf(await statfs(path)).freeBytes
-  } catch {
-    return undefined
-  }
+  return (await readVolume(path))?.freeBytes
 }
 
 /** Throws as a full disk does, unless `needed` bytes fit. The rounding keeps the two numbers apart. */
