@@ -46,6 +46,9 @@ const long = [
   'test/**/*.long.test.ts',
 ]
 
+const quickClusters = ['test/cluster/*.quick.test.ts']
+const longClusters = ['test/cluster/!(*.quick).test.ts', 'test/links/cluster.test.ts']
+
 const sharedProcesses = {
   // A process for each file costs 0.3 s of CPU, and no file changes anything of the process.
   isolate: false,
@@ -53,6 +56,9 @@ const sharedProcesses = {
   setupFiles: ['test/support/collect-arenas.js'],
   globalSetup: ['test/support/broker-pool.ts', 'test/support/browser-pool.ts'],
 }
+
+// A cluster is nine processes or more, which take a node for dead if it gets no processor. So they run after all others.
+const afterOthers = { ...sharedProcesses, maxWorkers: 2, sequence: { groupOrder: 1 } }
 
 // Simulations allocate large buffers, which causes many full garbage collections. In processes that have not
 // loaded any client library, each collection has a small heap to go through.
@@ -90,14 +96,21 @@ const config: ViteUserConfig = {
         test: {
           name: 'tests',
           include: ['test/**/*.test.ts'],
-          exclude: [...long, ...measured, ...simulated],
+          exclude: [...long, ...measured, ...simulated, ...quickClusters],
           ...sharedProcesses,
         },
       },
       {
         extends: true,
-        test: { name: 'long', include: long, exclude: simulated, ...sharedProcesses },
+        test: {
+          name: 'long',
+          include: long,
+          exclude: [...simulated, ...longClusters],
+          ...sharedProcesses,
+        },
       },
+      { extends: true, test: { name: 'clusters', include: quickClusters, ...afterOthers } },
+      { extends: true, test: { name: 'long-clusters', include: longClusters, ...afterOthers } },
       {
         extends: true,
         test: { name: 'simulated', include: simulated, exclude: long, ...smallHeaps },

@@ -230,9 +230,16 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', () => {
     expect(await rabbitmqctl(follower, 'status')).toContain(`Tags\n\nname: ${follower.name}`)
 
     const watermark = `/nodes/${leader.name}/settings/vm_memory_high_watermark.relative`
+    // An alarm that stayed would block the publishers of all later tests.
+    const reset = () =>
+      cluster.until(
+        'it is set back',
+        async () => (await leader.api(watermark, 'PUT', { value: 0.6 }).catch(() => {}))?.ok,
+      )
+    onTestFinished(async () => void (await reset()))
     await follower.api(watermark, 'PUT', { value: 0 })
     await hears(/^alarm.set/)
-    await follower.api(watermark, 'PUT', { value: 0.6 })
+    await reset()
     await hears(/^alarm.cleared/)
   })
 

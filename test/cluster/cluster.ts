@@ -24,7 +24,7 @@ export const CLUSTER_PATIENCE_MS = 120_000
  * takeover nor end a login. The death of a process is noticed at once all the same.
  */
 const busyMachineSettings: readonly string[] = [
-  'cluster.failure_timeout=5s',
+  'cluster.failure_timeout=10s',
   ...[
     'handshake_timeout',
     'ssl_handshake_timeout',

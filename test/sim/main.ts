@@ -4,12 +4,13 @@ import { Member } from '../../core/cluster/rules/member.ts'
 import type { FailoverPlan } from './failover/failover-run.ts'
 import { faultsPerRun, runFailover, workloadNames } from './failover/failover-run.ts'
 import { runFeed } from './feed/feed-run.ts'
+import { runPlacement } from './placement/placement-run.ts'
 import { runSeed } from './simulation.ts'
 import { runScenario } from './topologies/run.ts'
 import { randomScenario } from './topologies/scenario.ts'
 import { explain } from './topologies/shrink.ts'
 
-const simulators = ['rings', 'topologies', 'feed', 'failover']
+const simulators = ['rings', 'topologies', 'feed', 'placement', 'failover']
 
 answerHelp(`Runs the simulators with many seeds, and ends at the first one that fails. SIM_SEED=n runs one seed.
 
@@ -51,6 +52,7 @@ const started = performance.now()
 let deliveries = 0
 let actions = 0
 let confirms = 0
+let moves = 0
 let faults = 0
 
 for (let seed = first; seed < first + seeds; seed++) {
@@ -58,6 +60,11 @@ for (let seed = first; seed < first + seeds; seed++) {
     const { confirms: safe, violations } = await runFeed(seed, { Member })
     if (violations.length > 0) fail(`seed ${seed}: ${violations[0]}`)
     confirms += safe
+  }
+  if (only === undefined || only === 'placement') {
+    const run = await runPlacement(seed)
+    if (run.violations.length > 0) fail(`seed ${seed}: ${run.violations[0]}`)
+    moves += run.moves
   }
   if (only === undefined || only === 'failover') {
     const { plan, violation, trace } = await runFailover(seed, wanted)
@@ -85,5 +92,5 @@ for (let seed = first; seed < first + seeds; seed++) {
 }
 const seconds = ((performance.now() - started) / 1000).toFixed(1)
 console.log(
-  `${seeds} seeds, ${deliveries} deliveries, ${actions} actions, ${confirms} confirms, ${faults} faults in ${seconds} s: all hold`,
+  `${seeds} seeds, ${deliveries} deliveries, ${actions} actions, ${confirms} confirms, ${moves} moves, ${faults} faults in ${seconds} s: all hold`,
 )

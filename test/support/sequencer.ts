@@ -5,7 +5,15 @@ import type { TestSpecification } from 'vitest/node'
 import { BaseSequencer } from 'vitest/node'
 
 /** Files of one project stay together, or Vitest would start new processes for them. */
-const projects = ['tests', 'long', 'measured', 'simulated', 'long-simulated']
+const projects = [
+  'tests',
+  'long',
+  'measured',
+  'simulated',
+  'long-simulated',
+  'clusters',
+  'long-clusters',
+]
 const unitTest = /\/test\/(core|gateways)\//
 
 function rankOf({ project, moduleId }: TestSpecification): number {

@@ -72,8 +72,8 @@ export class MemberChanges {
     return this.settled === version ? undefined : { move, ...this.state }
   }
 
-  onAsked(node: NodeAddress): void {
-    this.asked.set(node.name, { node, at: performance.now() })
+  onAsked(node: NodeAddress, now: number = performance.now()): void {
+    this.asked.set(node.name, { node, at: now })
   }
 
   /** The names of the nodes that wait to join. */

@@ -1,8 +1,9 @@
-// Three members share a feed, while they are killed, stopped and cut off, and the streams fail. The
+// Three members share a feed, while they are killed, stopped, cut off and replaced, and the streams fail. The
 // same seed gives the same run.
 
 import type { Leader } from '../../../core/cluster/rules/leader.ts'
 import type { Member, MemberParts } from '../../../core/cluster/rules/member.ts'
+import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
 import { Random } from '../random.ts'
 import { groupOf, Ledger } from './ledger.ts'
 import { MemoryFeeds, salt } from './memory-feed.ts'
@@ -20,7 +21,6 @@ export interface FeedRun {
   readonly violations: readonly string[]
 }
 
-const members = [1, 2, 3]
 /** How long members may take to agree when nothing fails any more. */
 const quietMs = 30_000
 
@@ -36,6 +36,7 @@ const faults = {
   silenceOfBoth: 1,
   fullDisk: 2,
   longAbsence: 1,
+  move: 3,
 } as const
 
 interface Running {
@@ -54,6 +55,7 @@ class FeedSimulation {
   private readonly ledger = new Ledger()
   private readonly logs = new Map<number, MemoryLog>()
   private readonly running = new Map<number, Running>()
+  private members = [1, 2, 3]
   private groups = 0
   /** The latest one in which somebody leads. */
   private epoch = 0
@@ -63,10 +65,7 @@ class FeedSimulation {
     this.random = new Random(seed)
     this.feeds = new MemoryFeeds(this.time, this.random)
     this.feeds.faults = this.random.pick([0, 10, 50]) ?? 0
-    for (const each of members) {
-      this.logs.set(each, new MemoryLog((block, index) => this.ledger.onWrite(block, index)))
-      this.start(each)
-    }
+    for (const each of this.members) this.add(each)
   }
 
   async run(): Promise<FeedRun> {
@@ -85,12 +84,35 @@ class FeedSimulation {
     return this.logs.get(member) as MemoryLog
   }
 
+  /** A new member begins with a snapshot. */
+  private add(number: number, snapshot: readonly FeedBlock[] = []): void {
+    const log = new MemoryLog((block, index) => this.ledger.onWrite(block, index))
+    log.blocks = [...snapshot]
+    log.sync()
+    this.logs.set(number, log)
+    this.start(number)
+  }
+
+  /** The first call adds a member, and the next one takes another away. */
+  private move(victim: number): void {
+    if (this.members.length === 3) {
+      const number = this.logs.size + 1
+      const logs = this.members.map((each) => this.log(each).blocks)
+      this.members = [...this.members, number]
+      this.add(number, logs.sort((a, b) => b.length - a.length)[0])
+    } else {
+      this.members = this.members.filter((each) => each !== victim)
+      this.kill(victim, 0)
+    }
+  }
+
   private start(number: number): void {
+    if (!this.members.includes(number)) return
     const process = new SimProcess(this.time)
     const log = this.log(number)
     const member = new this.rules.Member({
       number,
-      members: () => members,
+      members: () => this.members,
       feed: this.feeds.of(number, process),
       log,
       // A run lasts only seconds, and its faults should meet many purges.
@@ -157,6 +179,7 @@ class FeedSimulation {
       random.pick(random.chance(0.6) && leaders.length > 0 ? leaders : all) ?? []
     if (victim === undefined || running === undefined) return
     if (fault === 'takeover') void running.member.lead()
+    else if (fault === 'move') this.move(victim)
     else if (fault === 'duel') for (const [, { member }] of all) void member.lead()
     else if (fault === 'stop') running.process.stop(random.between(10, 2000))
     else if (fault === 'kill') this.kill(victim, random.between(1, 500))
@@ -188,10 +211,10 @@ class FeedSimulation {
     const end = this.time.now + quietMs
     while (this.time.now < end && !this.isQuiet()) await this.calm(200)
     if (!this.isQuiet()) {
-      const lengths = members.map((each) => this.log(each).blocks.length)
+      const lengths = this.members.map((each) => this.log(each).blocks.length)
       this.ledger.violations.push(`members never agree: they have ${lengths} blocks`)
     }
-    for (const each of members) await this.handOver(each)
+    for (const each of this.members) await this.handOver(each)
     this.ledger.checkConfirmed(this.ledger.blocks, Number.POSITIVE_INFINITY)
     this.ledger.checkWhole()
   }
@@ -217,8 +240,8 @@ class FeedSimulation {
     const leader = [...this.running.values()].find((each) => each.leader !== undefined)
     return (
       leader?.pending.length === 0 &&
-      this.running.size === members.length &&
-      members.every((each) => this.log(each).blocks.length === this.ledger.blocks)
+      this.running.size === this.members.length &&
+      this.members.every((each) => this.log(each).blocks.length === this.ledger.blocks)
     )
   }
 }
