@@ -159,8 +159,13 @@ function leaveRefusal(member: ClusterMember, others: readonly ClusterMember[]): 
     const stopped = member.replicas.find(
       (each) => !others.some(({ groups }) => groups?.includes(each)),
     )
-    if (stopped === undefined) return firstProblem(others.filter(({ role }) => role !== 'down'))
-    return `Shard group ${stopped} has no leader, so it needs this node or another of its holders back`
+    if (stopped !== undefined)
+      return `Shard group ${stopped} has no leader, so it needs this node or another of its holders back`
+    // Its feed may still be on two servers, and would be left on one.
+    const { move } = others.find(({ resizing }) => resizing)?.resizing ?? {}
+    if (move !== undefined && move.from === undefined && member.replicas.includes(move.group))
+      return `Shard group ${move.group} is still making up for the last holder that it has lost`
+    return firstProblem(others.filter(({ role }) => role !== 'down'))
   }
   if (others.length < clusterSize.min)
     return `A cluster needs ${clusterSize.min} nodes, so let another one join first`

@@ -25,6 +25,7 @@ jobs:
             clusters,
             faults,
             leaders,
+            growth,
             machines,
             follower,
             simulators,

@@ -58,12 +58,14 @@ export interface ClusterOptions {
   readonly settings?: readonly string[]
   /** Three unless it is given. Such a cluster has the default number of groups, and not that of `leadersSetting`. */
   readonly size?: number
-  /** The nodes get them in turns. */
+  /** Each new node comes into the one with the fewest. */
   readonly zones?: readonly string[]
   readonly machines?: readonly Machine[] | undefined
   readonly main?: string | undefined
   /** For nightly tests of what the default timeouts do. They need the machine for themselves. */
   readonly hasDefaultTimeouts?: boolean
+  /** The clock of each node can be shifted. */
+  readonly hasOwnClocks?: boolean
 }
 
 /** What `/api/nodes` says of one node. */
@@ -81,6 +83,7 @@ export class TestNode {
   readonly host: string
   readonly ports: Ports
   readonly dataDir: string
+  zone: string | undefined
   command: readonly string[] = []
   env: Readonly<Record<string, string>> = {}
   /** All that its processes have printed. */
@@ -210,6 +213,9 @@ export class TestCluster {
     const ports = { cluster: await freePort(3) } as Ports
     for (const key of Object.keys(listenerKeys)) ports[key as 'amqp'] = await freePort()
     const added = new TestNode(`${letter}@${host}`, host, ports, join(this.folder, letter))
+    const sizeOf = (zone: string) => this.nodes.filter((node) => node.zone === zone).length
+    added.zone = zones?.toSorted((one, other) => sizeOf(one) - sizeOf(other))[0]
+    if (this.options.hasOwnClocks) added.shiftClock(0)
     this.nodes.push(added)
     for (const [index, node] of this.nodes.entries()) {
       const all = [
@@ -221,7 +227,7 @@ export class TestCluster {
           ([name, key]) => `${key}.local=${node.host}:${node.ports[name as 'amqp']}`,
         ),
         ...(size === undefined ? leadersSetting : []),
-        ...(zones ? [`node_tags.zone=${zones[index % zones.length]}`] : []),
+        ...(node.zone === undefined ? [] : [`node_tags.zone=${node.zone}`]),
         ...(hasDefaultTimeouts ? [] : busyMachineSettings),
         ...settings,
       ]
@@ -295,20 +301,21 @@ export class TestCluster {
   async join(letter: string): Promise<TestNode> {
     const node = await this.add(letter)
     node.start()
-    await this.change(node, 'PUT', 'member already')
+    await this.change(node, 'PUT')
     return node
   }
 
   /** Resolves when the node has given away its replicas, and has stopped. */
   async leave(node: TestNode): Promise<void> {
-    await this.change(node, 'DELETE', 'has no node')
+    await this.change(node, 'DELETE')
     await this.until('it stops', () => !node.isRunning)
     await node.killMachine()
     this.nodes.splice(this.nodes.indexOf(node), 1)
   }
 
   /** A change is refused at a moment when a node lags, and its answer is lost if the leader changes. */
-  private async change(node: TestNode, method: string, done: string): Promise<void> {
+  async change(node: TestNode, method: 'PUT' | 'DELETE'): Promise<void> {
+    const done = method === 'PUT' ? 'member already' : 'has no node'
     await this.until(`${method} of ${node.name} is accepted`, async () => {
       const entrance = this.nodes.find((each) => each !== node && each.isRunning) as TestNode
       const answer = await entrance.api(`/nodes/${node.name}/membership`, method).catch(() => {})

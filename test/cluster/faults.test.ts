@@ -9,11 +9,14 @@ import { firstSeed, hasMachines, isNightly } from '../support/nightly.ts'
 import type { TestNode } from './cluster.ts'
 import { TestCluster } from './cluster.ts'
 import { machineFaults, processFaults } from './faults.ts'
+import { growthFaults, zones } from './growth-faults.ts'
 import { Load } from './load.ts'
 import { createDisk, createMachines, unmountDisk } from './machines.ts'
 
 const { CLUSTER_LOGS, CLUSTER_ONLY } = process.env
-const count = 100
+const isGrowing = process.env['CLUSTER_GROWS'] !== undefined
+const hasGroups = isGrowing || clusterLeaders > 1
+const count = Number(process.env['CLUSTER_FAULTS'] ?? 100)
 const faultsPerCheck = 10
 
 function saveLogs(cluster: TestCluster): void {
@@ -29,7 +32,11 @@ function saveLogs(cluster: TestCluster): void {
 test.runIf(isNightly)('nothing that was confirmed is lost', { timeout: 0 }, async () => {
   const random = new Random(firstSeed)
   const machines = hasMachines ? createMachines() : undefined
-  const faults = { ...processFaults, ...(machines && machineFaults) }
+  const faults = {
+    ...processFaults,
+    ...(machines && machineFaults),
+    ...(isGrowing && growthFaults),
+  }
   const names = CLUSTER_ONLY?.split(',') ?? Object.keys(faults)
   expect(Object.keys(faults)).toEqual(expect.arrayContaining(names))
   const cluster = new TestCluster()
@@ -44,7 +51,9 @@ test.runIf(isNightly)('nothing that was confirmed is lost', { timeout: 0 }, asyn
   // With so short a feed, a node that was away often needs a snapshot.
   await cluster.plan({
     hasDefaultTimeouts: true,
+    hasOwnClocks: true,
     machines,
+    ...(isGrowing && { size: 6, zones }),
     settings: [
       `shards=${process.env['CLUSTER_SHARDS'] ?? 2}`,
       'loopback_users=none',
@@ -52,7 +61,6 @@ test.runIf(isNightly)('nothing that was confirmed is lost', { timeout: 0 }, asyn
     ],
   })
   if (machines) for (const node of cluster.nodes) createDisk(node)
-  for (const node of cluster.nodes) node.shiftClock(0)
   await cluster.start()
   const delays = monitorEventLoopDelay({ resolution: 100 })
   delays.enable()
@@ -61,7 +69,7 @@ test.runIf(isNightly)('nothing that was confirmed is lost', { timeout: 0 }, asyn
     let nodes = await cluster.healthy()
     do {
       // With several leaders, the other nodes lead shards too.
-      const index = random.chance(clusterLeaders > 1 ? 0.4 : 0.7) ? 0 : random.between(1, 2)
+      const index = random.chance(hasGroups ? 0.4 : 0.7) ? 0 : random.between(1, nodes.length - 1)
       const name = random.pick(names) as string
       const role = index === 0 ? 'leader' : 'follower'
       console.log(
@@ -75,9 +83,9 @@ test.runIf(isNightly)('nothing that was confirmed is lost', { timeout: 0 }, asyn
         victim: nodes[index] as TestNode,
         others: nodes.toSpliced(index, 1),
       })
-      await load.flows(nodes)
+      await load.flows(cluster.nodes)
       nodes = await cluster.healthy()
-      if (clusterLeaders > 1 && random.chance(0.7)) nodes = await cluster.spreadLeaders()
+      if (hasGroups && random.chance(0.7)) nodes = await cluster.spreadLeaders()
       // If this process was suspended or starved, so were the nodes.
       const [took, heldUp] = [performance.now() - since, delays.max / 1e6].map(Math.round)
       console.log(

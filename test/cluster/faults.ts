@@ -23,7 +23,7 @@ import {
 } from './machines.ts'
 import { overlapFaults } from './overlapping-faults.ts'
 
-interface Scene {
+export interface Scene {
   readonly cluster: TestCluster
   readonly load: Load
   readonly victim: TestNode
@@ -53,7 +53,8 @@ export const processFaults: Readonly<Record<string, Fault>> = {
   },
   stopAll: async ({ cluster }) => {
     const since = performance.now()
-    expect(await Promise.all(cluster.nodes.map((node) => node.end('SIGTERM')))).toEqual([0, 0, 0])
+    const codes = await Promise.all(cluster.nodes.map((node) => node.end('SIGTERM')))
+    expect(new Set(codes)).toEqual(new Set([0]))
     console.log(`  stopped after ${Math.round(performance.now() - since)} ms`)
     for (const node of cluster.nodes) node.start()
   },

@@ -110,7 +110,14 @@ export class Load {
       await channel.waitForConfirms()
     })
     this.isRunning = true
-    this.clients = entrances.flatMap((node) => [
+    this.clients = []
+    for (const node of entrances) this.enter(node)
+    await this.flows(entrances)
+  }
+
+  /** Adds clients on this node. */
+  enter(node: TestNode): void {
+    this.clients.push(
       ...publisherKinds.map((each) => this.keep((life) => this.publish(node, each, life))),
       ...consumedQueues.map((queue) => this.keep((life) => this.consume(node, queue, life))),
       this.keep((life) => this.declare(node, life)),
@@ -126,8 +133,7 @@ export class Load {
           ),
         ),
       ),
-    ])
-    await this.flows(entrances)
+    )
   }
 
   /** Waits until all clients of these nodes have got something done that they began after this call. */

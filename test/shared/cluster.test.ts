@@ -10,6 +10,7 @@ import {
 
 const states = {
   leader: { role: 'leader', waiting: ['new'], groups: [0] },
+  mending: { role: 'leader', groups: [0], resizing: { move: { group: 0, to: '1' } } },
   up: { role: 'follower' },
   leaving: { role: 'follower', isLeaving: true },
   behind: { role: 'follower', problem: 'it is catching up' },
@@ -26,6 +27,7 @@ test.each([
   ['leader up up', 'leave', '2', 'needs 3'],
   ['leader down', 'leave', '1', 'no cluster'],
   ['leader leaving down', 'leave', '2', 'allowed'],
+  ['mending up up down', 'leave', '3', 'still making up'],
   ['leader up up needed', 'leave', '3', 'group 1 has no leader'],
   ['leader up up up leaving', 'leave', '2', 'node 4 is not complete'],
   ['leader behind down', 'leave', '2', 'not in sync'],
