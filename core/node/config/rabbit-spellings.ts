@@ -19,6 +19,7 @@ export function respell(given: readonly Assignment[], passedOver: PassedOver[]):
   return all.flatMap((each) => {
     const { key, origin, value } = each
     if (key === 'web_stomp.port') return { ...each, key: 'web_stomp.tcp.port' }
+    if (asksForFiveReplicas(each, all)) return { ...each, key: 'cluster.replicas', value: '5' }
     if (/^web_\w+\.allow_origins$/.test(key) && value === 'same_origin')
       return { ...each, key: `${key}.${value}` }
     const [, switched] = listenerSwitch.exec(key) ?? []
@@ -29,6 +30,12 @@ export function respell(given: readonly Assignment[], passedOver: PassedOver[]):
     passedOver.push({ key, origin, reason })
     return []
   })
+}
+
+/** Who has asked RabbitMQ to bear the loss of two nodes must not get less unnoticed. A smaller size takes no replica away. */
+function asksForFiveReplicas({ key, value }: Assignment, all: readonly Assignment[]): boolean {
+  if (key !== 'quorum_queue.initial_cluster_size') return false
+  return Number(value) > 3 && !all.some((other) => other.key === 'cluster.replicas')
 }
 
 function whyLeftOut(

@@ -240,8 +240,14 @@ const cluster: readonly VerdictRow[] = [
       'only the nodes of a cluster listen for each other, on cluster.port and the two after it',
   },
   {
-    keys: 'quorum_queue.{initial_cluster_size,member_placement_tag,continuous_membership_reconciliation.*} management.restrictions.quorum_queue_replica_operations.disabled',
-    reason: 'every node has a replica of every queue',
+    keys: 'quorum_queue.initial_cluster_size',
+    reason:
+      'cluster.replicas says how many replicas all queues have, and only where that is not set does a size above 3 make it 5',
+  },
+  {
+    keys: 'quorum_queue.{member_placement_tag,continuous_membership_reconciliation.*} management.restrictions.quorum_queue_replica_operations.disabled',
+    reason:
+      'a queue has the replicas of its shard group, which the cluster places by node_tags.zone',
   },
 ]
 

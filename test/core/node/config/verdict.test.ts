@@ -97,6 +97,20 @@ test.each(['management', 'prometheus', 'web_mqtt', 'web_stomp'] as const)(
   },
 )
 
+test.each([
+  ['5', '', '5'],
+  ['4', '', '5'],
+  ['3', '', '3'],
+  ['5', 'cluster.replicas = 3', '3'],
+  ['1', 'cluster.replicas = 5', '5'],
+])(
+  'quorum_queue.initial_cluster_size = %s beside "%s" gives %s replicas',
+  (size, line, replicas) => {
+    const { config } = load(`${line}\nquorum_queue.initial_cluster_size = ${size}`)
+    expect(config['cluster.replicas']).toBe(replicas)
+  },
+)
+
 describe('a line that cannot be ignored', () => {
   test.each([
     ['ssl_options.crl_check = peer', 'crlfile'],
