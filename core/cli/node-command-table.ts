@@ -104,8 +104,9 @@ The exit code is 1 if something is unsafe, and 0 if there is only advice.`,
   },
   {
     name: 'cluster try',
-    about: 'run three nodes on 127.0.0.1, 127.0.0.2 and 127.0.0.3 with fresh data, until Ctrl-C',
+    about: 'run a cluster on 127.0.0.1, 127.0.0.2 and so on with fresh data, until Ctrl-C',
     options: {
+      nodes: { value: 'number', about: 'how many nodes, from 3 to 15 (3)' },
       json: { about: 'print one line of JSON that describes the nodes, when they are ready' },
       set: { ...set, about: 'change a setting of all nodes' },
     },

@@ -32,6 +32,7 @@ interface ConfigOptions {
 interface Options extends ConfigOptions, TestServerOptions, Partial<SelfSignedOptions> {
   readonly check?: true
   readonly ignore?: readonly string[]
+  readonly nodes?: string
   readonly write?: string
 }
 
@@ -115,10 +116,19 @@ async function loadCluster() {
   return (await import('../cluster/node/commands.ts')).clusterCommands
 }
 
-async function tryCluster(options: ConfigOptions): Promise<void> {
+async function tryCluster(options: Options): Promise<void> {
+  const { min, max } = (await import('../../shared/cluster.ts')).clusterSize
+  const nodes = Number(options.nodes ?? min)
+  if (!Number.isInteger(nodes) || nodes < min || nodes > max) {
+    process.stderr.write(
+      `warren: --nodes is a number from ${min} to ${max}, not '${options.nodes}'\n`,
+    )
+    process.exitCode = usageExitCode
+    return
+  }
   // A trial does not take the place of a RabbitMQ on this machine.
   const loaded = await load(options, false)
-  if (loaded !== undefined) await (await loadCluster()).tryCluster(loaded.config, options)
+  if (loaded !== undefined) await (await loadCluster()).tryCluster(loaded.config, nodes, options)
 }
 
 async function checkData(dir: string): Promise<void> {

@@ -1,4 +1,4 @@
-// What `warren cluster try` does: it runs three nodes on this machine until Ctrl-C, and then removes their data.
+// What `warren cluster try` does: it runs a few nodes on this machine until Ctrl-C, and then removes their data.
 
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
@@ -35,11 +35,15 @@ interface TrialNode {
   readonly command: readonly string[]
 }
 
-const hosts = ['127.0.0.1', '127.0.0.2', '127.0.0.3']
 const rows = Object.values(serviceListeners).flat()
 
 /** `config` has the settings of the command line, from which the ports are taken. */
-export async function tryCluster(config: Config, { json, set = [] }: TrialOptions): Promise<void> {
+export async function tryCluster(
+  config: Config,
+  length: number,
+  { json, set = [] }: TrialOptions,
+): Promise<void> {
+  const hosts = Array.from({ length }, (_, index) => `127.0.0.${index + 1}`)
   const folder = mkdtempSync(join(tmpdir(), 'warren-cluster-'))
   const stopChildren = new AbortController()
   const end = async (code: number): Promise<void> => {
@@ -140,7 +144,8 @@ function startNode(
   })
 }
 
-const macHint = '. macOS needs `sudo ifconfig lo0 alias 127.0.0.2`, and the same for 127.0.0.3'
+const macHint =
+  '. macOS needs `sudo ifconfig lo0 alias 127.0.0.2`, and the same for each further node'
 
 /** Also finds a node that the user has started again: the lock of its directory tells its process id. */
 async function killNode(dataDir: string): Promise<void> {
@@ -152,7 +157,7 @@ async function killNode(dataDir: string): Promise<void> {
 function instructions(nodes: readonly TrialNode[]): string {
   return [
     '',
-    'Three nodes are running as one broker. Log in to any of them as guest with the password guest.',
+    `${nodes.length} nodes are running as one broker. Log in to any of them as guest with the password guest.`,
     ...nodes.flatMap(({ name, pid, amqp, http, command }) => [
       '',
       `${name}   ${amqp}   ${http}`,
@@ -160,7 +165,9 @@ function instructions(nodes: readonly TrialNode[]): string {
       `  start it again:   ${command.join(' ')}`,
     ]),
     '',
-    '`warren cluster status` shows which node leads. Ctrl-C ends all nodes and removes their data.',
+    '`warren cluster status` shows which shard groups each node leads and holds. While the first node is',
+    'down, add `--host 127.0.0.2`. The queues of a group work as long as a majority of its holders runs.',
+    'Ctrl-C ends all nodes and removes their data.',
     '',
   ].join('\n')
 }

@@ -47,6 +47,11 @@ describe('warren', () => {
     expect(err).toContain(`Usage: warren ${line.split(' ')[0]}`)
   })
 
+  test.each(['2', '16', '3.5', 'six', ''])('a trial refuses --nodes %j', async (nodes) => {
+    const err = `warren: --nodes is a number from 3 to 15, not '${nodes}'\n`
+    expect(await warren('cluster', 'try', '--nodes', nodes)).toEqual({ code: 2, out: '', err })
+  })
+
   test.each([
     ['help tls self-signed', '--days <number>'],
     ['config help show', '--data-dir <dir>'],
