@@ -2,17 +2,10 @@
 // node a client has connected to.
 
 import type { IncomingMessage } from 'node:http'
-import type { ClientOrigin, ClusterMember, ProcessFacts } from '../../shared/cluster.ts'
-import { lowFollowers } from '../../shared/cluster.ts'
-import { shardGroups } from '../../shared/config/cluster-settings.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import { groupOfShard, registryGroup } from '../../shared/placement.ts'
+import type { ClientOrigin, ClusterMember, ProcessFacts, Resizing } from '../../shared/cluster.ts'
+import { leaderMoves, lowFollowers, zoneOf } from '../../shared/cluster.ts'
 import type { HttpHost } from '../host/http/http-app.ts'
 import { nodeName } from './node-name.ts'
-
-interface OnShard {
-  readonly shard: number
-}
 
 /** The node that a request was sent to; undefined on a single node. */
 export function askedMember(host: HttpHost, request: IncomingMessage): ClusterMember | undefined {
@@ -53,34 +46,6 @@ export function listenersOf(host: HttpHost, node: string): HttpHost['listening']
   return otherProcess(host, node)?.listeners ?? host.listening
 }
 
-/** The node that leads a queue's shard; undefined during a takeover. A single node is its own leader. */
-export function leaderOf({ members, settings }: HttpHost, { shard }: OnShard): string | undefined {
-  const group = groupOfShard(shard, shardGroups(settings as Config))
-  return group === registryGroup
-    ? nodeName
-    : members.find(({ groups }) => groups?.includes(group))?.name
-}
-
-/** All nodes with their roles for a queue. */
-export function rolesOf(host: HttpHost, queue: OnShard): Pick<ClusterMember, 'name' | 'role'>[] {
-  const leader = leaderOf(host, queue)
-  const nodes = host.members.length > 0 ? host.members : [{ name: nodeName, role: 'leader' }]
-  return nodes.map(({ name, role }) => ({
-    name,
-    role: role === 'down' ? role : name === leader ? 'leader' : 'follower',
-  }))
-}
-
-/** Where a quorum queue or a stream is. */
-export function replicasOf(
-  host: HttpHost,
-  queue: OnShard,
-): { leader: string | null; members: string[]; online: string[] } {
-  const nodes = rolesOf(host, queue)
-  const online = nodes.filter(({ role }) => role !== 'down').map(({ name }) => name)
-  return { leader: leaderOf(host, queue) ?? null, members: nodes.map(({ name }) => name), online }
-}
-
 /** The nodes that cause an alarm which is in effect. */
 export function nodesWithAlarm({ members }: HttpHost, resource: string): string[] {
   if (resource !== 'disk') {
@@ -92,14 +57,11 @@ export function nodesWithAlarm({ members }: HttpHost, resource: string): string[
   return isOwn || followers.length === 0 ? [nodeName, ...followers] : followers
 }
 
-/** Whether fewer than a majority of the nodes would be up to date without `member`. */
-export function isQuorumCritical({ members }: HttpHost, member: ClusterMember): boolean {
-  const others = members.filter((each) => each !== member && each.problem === undefined)
-  return others.length <= members.length / 2
-}
-
-/** The fields that `/api/nodes` has for every node of a cluster. */
-export function memberJson(member: ClusterMember): Record<string, unknown> {
+/** The fields that `/api/nodes` has for a node of a cluster. The leader's also tell of the whole. */
+export function memberJson(
+  member: ClusterMember,
+  members: readonly ClusterMember[],
+): Record<string, unknown> {
   const { name, role, drained, problem, lag, process } = member
   return {
     name,
@@ -113,10 +75,17 @@ export function memberJson(member: ClusterMember): Record<string, unknown> {
     cluster_problem: problem,
     replication_lag: lag,
     cluster_replicas: member.replicas,
+    cluster_replicas_in_sync: member.inSync,
     cluster_leaving: member.isLeaving,
-    cluster_resizing: member.waiting && member.resizing !== undefined,
-    cluster_waiting_nodes: member.waiting,
+    cluster_favoured: member.isFavoured,
+    ...(role === 'leader' && {
+      cluster_waiting_nodes: member.waiting,
+      cluster_resizing: member.resizing !== undefined,
+      cluster_move: member.resizing && moveJson(member.resizing),
+      cluster_leaders_even: leaderMoves(members).length === 0,
+    }),
     ...(process && {
+      cluster_zone: zoneOf(process.tags),
       product_version: process.version,
       os_pid: String(process.pid),
       uptime: process.uptimeMs,
@@ -127,8 +96,28 @@ export function memberJson(member: ClusterMember): Record<string, unknown> {
       mem_limit: process.memoryLimit,
       mem_alarm: member.isMemoryHigh,
       disk_free: process.diskFree,
+      disk_total: process.diskTotal,
       disk_free_limit: process.diskLimit,
       disk_free_alarm: member.isDiskLow,
     }),
   }
+}
+
+function moveJson({ move, movesLeft, text: reason }: Resizing): Record<string, unknown> {
+  const left =
+    movesLeft > 0 ? `; ${movesLeft} ${movesLeft === 1 ? 'move is' : 'moves are'} left` : ''
+  return {
+    ...move,
+    waits_for: reason,
+    moves_left: movesLeft,
+    text: `${moveText(move)} (${reason})${left}`,
+  }
+}
+
+function moveText(move: Resizing['move']): string {
+  if (move === undefined) return 'the next step is prepared'
+  const { group, from, to } = move
+  if (from === undefined) return `shard group ${group} is copied to ${to}`
+  if (to === undefined) return `shard group ${group} is taken from ${from}`
+  return `shard group ${group} moves from ${from} to ${to}`
 }

@@ -17,6 +17,7 @@ export interface NodeStatus {
   readonly memoryLimit: number
   readonly memoryAlarm: boolean
   readonly diskFree: number
+  readonly diskTotal?: number
   readonly diskLimit: number
   readonly diskAlarm: boolean
   /** File descriptors, sockets included; undefined where the operating system does not tell (only Linux does). */
@@ -29,13 +30,15 @@ export async function readNodeStatus(host: HttpHost): Promise<NodeStatus> {
   const { data_dir: folder } = host.settings as Config
   const alarms = Atomics.load(host.port.nodeWords, NodeWord.alarms)
   const [disk, openFiles] = await Promise.all([statfs(folder), countOpenFiles()])
+  const { freeBytes, totalBytes } = volumeOf(disk)
   const { limit } = descriptorBudget(readFileSync)
   return {
     uptimeMs: wallNow() - startedAt,
     memoryUsed: residentBytes(readFileSync),
     memoryLimit,
     memoryAlarm: (alarms & Alarm.memory) !== 0,
-    diskFree: volumeOf(disk).freeBytes,
+    diskFree: freeBytes,
+    diskTotal: totalBytes,
     diskLimit,
     diskAlarm: (alarms & Alarm.disk) !== 0,
     openFiles,

@@ -1,7 +1,6 @@
 // The first page that one sees, and the ways from there to everything else.
 
 import { expect, it } from 'vitest'
-import { memberJson } from '../../gateways/http/cluster.ts'
 import { Site } from '../links/site.ts'
 import { addAccount } from '../support/api-accounts.ts'
 import { describePage } from '../support/page.ts'
@@ -93,18 +92,6 @@ describePage('the overview on the management page', (use) => {
     await page.route('**/api/problems', () => undefined)
     await use().go(page, '')
     await page.locator('main').getByText('The broker does not answer.').first().waitFor()
-  })
-
-  it('lists the nodes of a cluster', async () => {
-    const page = await use().open('queues')
-    // A real cluster would take many seconds to start, so its other node is added to the answer.
-    const down = memberJson({ name: 'warren@mq2', role: 'down', drained: false } as Parameters<
-      typeof memberJson
-    >[0])
-    const { body: nodes } = await use().api.get('/nodes')
-    await page.route('**/api/nodes', (route) => route.fulfill({ json: [...nodes, down] }))
-    await use().go(page, 'nodes/warren%40mq2')
-    await page.locator('tr', { hasText: 'warren@mq2' }).locator('.badge.bad:text("down")').waitFor()
   })
 
   it('shows what a user may see who may do little', async () => {

@@ -27,7 +27,15 @@ export interface Problem {
 
 /** What has the problem. Without a vhost, it concerns everybody. */
 export interface ProblemObject {
-  readonly type: 'node' | 'vhost' | 'user' | 'queue' | 'exchange' | 'connection' | 'link'
+  readonly type:
+    | 'cluster'
+    | 'node'
+    | 'vhost'
+    | 'user'
+    | 'queue'
+    | 'exchange'
+    | 'connection'
+    | 'link'
   /** Only of a link: `shovel`, `federation`, `mqtt-bridge` or `migration`. */
   readonly kind?: string
   /** Only of a user or a connection, which that user and those with the tag `monitoring` may see. */

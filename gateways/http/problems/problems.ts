@@ -9,6 +9,12 @@ import {
   findExpiringRevocationLists,
   findUnusableTlsFiles,
 } from './certificates.ts'
+import {
+  findAmbitiousQueues,
+  findCrowdedZones,
+  findLeaderlessGroups,
+  findShortGroups,
+} from './cluster-groups.ts'
 import { findDifferingNodes, findUnfitNodes } from './cluster-nodes.ts'
 import { findDeadLetterCircles } from './dead-letter-circles.ts'
 import { findFillingDisk } from './disk-space.ts'
@@ -33,12 +39,16 @@ import { Watch } from './watch.ts'
 /** Of several with the same severity, the first kind comes first. */
 const kinds: readonly ProblemKind[] = [
   findAlarms,
+  findLeaderlessGroups,
   findUnfitNodes,
+  findShortGroups,
   findFillingDisk,
   findExpiringCertificates,
   findExpiringRevocationLists,
   findUnusableTlsFiles,
   findDifferingNodes,
+  findCrowdedZones,
+  findAmbitiousQueues,
   findOpenFiles,
   findRefusingLimits,
   findFailedLinks,

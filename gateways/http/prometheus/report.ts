@@ -31,7 +31,7 @@ import {
 import type { MetricHead } from './exposition.ts'
 import { Exposition, seriesOf } from './exposition.ts'
 import { countByState, linkMetrics } from './link-metrics.ts'
-import { memberMetrics, unreachableMetric } from './member-metrics.ts'
+import { clusterMetrics, memberMetrics, unreachableMetric } from './member-metrics.ts'
 import type { CounterMetric, Families, QueueMetric } from './metrics.ts'
 import {
   bodySizeMetric,
@@ -367,6 +367,10 @@ export class Report {
     this.begin(unreachableMetric, 'rabbitmq_')
     this.text.sample(seriesOf({}), members.filter(({ role }) => role === 'down').length)
     if (members.length === 0) return
+    for (const metric of clusterMetrics) {
+      this.begin(metric, '')
+      this.text.sample(seriesOf({}), Number(metric.read(members)))
+    }
     for (const metric of memberMetrics) {
       this.begin(metric, '')
       for (const member of members) {

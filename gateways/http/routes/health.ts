@@ -4,8 +4,9 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
 import { serviceListeners } from '../../../shared/config/services.ts'
 import { compileSearchPattern } from '../../../shared/topology/name-matcher.ts'
+import type { QueueRecord } from '../../../shared/topology/records.ts'
 import type { Access } from '../access.ts'
-import { visibleVhost } from '../access.ts'
+import { seesVhost, visibleVhost } from '../access.ts'
 import type { Api } from '../api.ts'
 import { paramsOf } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
@@ -14,12 +15,11 @@ import {
   askedNode,
   clusterNodeOf,
   isNode,
-  isQuorumCritical,
-  leaderOf,
   listenersOf,
   memberNamed,
   nodesWithAlarm,
 } from '../cluster.ts'
+import { criticalGroups, groupNames, groupOf, isCriticalNode, leaderOf } from '../groups.ts'
 import { certificatesOf, expiriesBefore, periodMs } from '../health/certificates.ts'
 import { protocolOf } from '../health/protocol-names.ts'
 import type { Json } from '../lists/list.ts'
@@ -220,13 +220,30 @@ function checkProtocols(api: Api, request: FastifyRequest): Finding {
   return { wrong: 'No active listener', facts: { missing, protocols } }
 }
 
-function checkQuorum({ host }: Api, { raw }: FastifyRequest): Finding {
+function checkQuorum({ host, topology }: Api, { raw, user }: FastifyRequest): Finding {
   const node = clusterNodeOf(raw)
   if (node === undefined) return { facts: { reason: 'single node cluster' } }
   const member = memberNamed(host, node)
   if (member === undefined) return { wrong: `the leader does not know node ${node} as a member` }
-  if (!isQuorumCritical(host, member)) return fine
-  return { wrong: `the cluster would lose its majority if node ${member.name} stopped` }
+  const groups = criticalGroups(host.members, member)
+  const stopsAll = isCriticalNode(host.members, member)
+  if (!stopsAll && groups.length === 0) return fine
+  const queues = topology.queuesById
+    .values()
+    .filter((queue) => stopsAll || groups.includes(groupOf(host, queue)))
+    .filter(({ vhost }) => seesVhost(topology, user, vhost.name))
+  return {
+    wrong: `${stopsAll ? 'the cluster' : groupNames(groups)} would have no majority if node ${node} stopped`,
+    facts: { shard_groups: groups, queues: namedQueues(queues) },
+  }
+}
+
+/** Only a few are named, since there may be many. */
+function namedQueues(queues: IteratorObject<QueueRecord>): Json[] {
+  return queues
+    .take(namedQueuesMax)
+    .map(({ name, type, vhost }) => ({ name, virtual_host: vhost.name, type }))
+    .toArray()
 }
 
 /** The problem itself may name files, so only `/api/nodes` tells it. */
@@ -237,7 +254,7 @@ function checkSync({ host }: Api, { raw }: FastifyRequest): Finding {
   return { wrong: 'this node does not count for the majority, and warren cluster status says why' }
 }
 
-/** During a takeover, the queues of one group of shards have no leader. Only a few are named, since there may be many. */
+/** During a takeover, the queues of one group of shards have no leader. */
 function checkLeaders({ host, topology }: Api, request: FastifyRequest): Finding {
   const { vhost, pattern = '' } = paramsOf(request)
   if (vhost !== undefined) visibleVhost(topology, request.user, vhost)
@@ -246,9 +263,8 @@ function checkLeaders({ host, topology }: Api, request: FastifyRequest): Finding
   const queues = [...topology.queuesById.values()]
     .filter((queue) => queue.type === 'quorum' && leaderOf(host, queue) === undefined)
     .filter((queue) => queue.vhost.name === (vhost ?? queue.vhost.name) && matcher.test(queue.name))
-    .map(({ name, type, vhost }) => ({ name, virtual_host: vhost.name, type }))
   if (queues.length === 0) return fine
-  const facts = { queues: queues.slice(0, namedQueuesMax) }
+  const facts = { queues: namedQueues(queues.values()) }
   return { wrong: 'Detected quorum queues without an elected leader', facts }
 }
 

@@ -122,7 +122,7 @@ function renderListeners({ host }: Api, asked: string): Json {
 /** The leader comes first: it has the queues and connections, and so the figures that matter. */
 async function renderNodes(api: Api, config: Config): Promise<Json[]> {
   const members = api.host.members.map((member) => ({
-    ...memberJson(member),
+    ...memberJson(member, api.host.members),
     ...(member.role !== 'down' && renderAbilities(api, member.name)),
   }))
   const own = {
@@ -148,6 +148,7 @@ async function renderNode(api: Api, config: Config): Promise<Json> {
     mem_limit: status.memoryLimit,
     mem_alarm: status.memoryAlarm,
     disk_free: status.diskFree,
+    disk_total: status.diskTotal,
     disk_free_limit: status.diskLimit,
     disk_free_alarm: status.diskAlarm,
     fd_used: status.openFiles,

@@ -11,10 +11,9 @@ import { argumentsOf, tableToJson } from '../arguments.ts'
 import { bindingsTo, inBindingOrder, listOfBindings } from '../bindings/binding-list.ts'
 import { booleanOf, requireFields, shortTextOf, textOf } from '../body-fields.ts'
 import { consumerDetails } from '../clients/consumers.ts'
-import { leaderOf, replicasOf, rolesOf } from '../cluster.ts'
+import { holdersOf, placeOf } from '../groups.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
-import { nodeName } from '../node-name.ts'
 import { effectiveSettings } from '../queue-settings.ts'
 import { queueNumber } from '../statistics/message-stats.ts'
 import { readListSpans, readSpans } from '../statistics/spans.ts'
@@ -66,6 +65,7 @@ export function addQueueRoutes(server: FastifyInstance, api: Api): void {
       // Nothing leaves a stream, so it has no such times.
       ...(queue.type !== 'stream' && { latency: api.statistics.latencyOfQueue(queue) }),
       consumer_details: consumers,
+      holders: api.host.members.length > 0 ? renderHolders(api, queue) : undefined,
       permissions: {
         ...(await api.permissionsFor(request, 'queue', queue)),
         // A message that is published straight to a queue goes through the default exchange.
@@ -93,12 +93,20 @@ export function addQueueRoutes(server: FastifyInstance, api: Api): void {
   addQueueDeclarations(server, api)
 }
 
+function renderHolders({ host }: Api, queue: QueueRecord): Json[] {
+  return holdersOf(host, queue).map(({ name, role, isInSync }) => ({
+    name,
+    role,
+    in_sync: isInSync,
+  }))
+}
+
 /** The status of the members of a quorum queue. RabbitMQ says `noproc` of one that is down. */
 function memberStatus({ host }: Api, queue: QueueRecord): object[] {
-  return rolesOf(host, queue).map(({ name, role }) => ({
+  return holdersOf(host, queue).map(({ name, role, isNew }) => ({
     'Node Name': name,
     'Raft State': role === 'down' ? 'noproc' : role,
-    Membership: 'voter',
+    Membership: isNew ? 'promotable' : 'voter',
   }))
 }
 
@@ -202,8 +210,7 @@ function renderQueue(api: Api, queue: QueueRecord, spans: Spans): Json {
     effective_policy_definition: effectiveDefinition(queue),
     dead_letter_exchange: queue.settings.deadLetterExchange,
     dead_letter_routing_key: queue.settings.deadLetterRoutingKey,
-    node: leaderOf(api.host, queue) ?? nodeName,
-    ...(type === 'classic' ? undefined : replicasOf(api.host, queue)),
+    ...placeOf(api.host, queue),
     ...api.statistics.ofQueue(queue, spans),
   }
 }

@@ -116,7 +116,7 @@ describeBrokers(
       expect(JSON.stringify((await admin.get('/definitions')).body)).not.toContain(value)
     })
 
-    it('has every queue on every node, for scripts that grow and shrink queues', async () => {
+    it('knows the holders of a queue, for scripts that grow and shrink queues', async () => {
       const admin = adminOf(use())
       const { node } = (await admin.get('/overview')).body
       const queue = use().name('q')

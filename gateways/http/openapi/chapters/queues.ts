@@ -24,7 +24,7 @@ const truncate = told(integer, 'how many bytes of each body to give')
 const configures = 'permission to configure the queue'
 const reads = 'permission to read the queue'
 const keepsReplicas = {
-  summary: 'Is refused: a node keeps its replicas until it leaves the cluster',
+  summary: 'Is refused: the cluster places the replicas itself',
   answers: { 400: named('Error') },
 }
 
@@ -95,7 +95,17 @@ export const queues: Chapter = {
         ),
         state: told(text, '`running` or `paused`'),
         condition: told(text, 'as `state`, or `no_consumer` while messages wait for one'),
-        node: text,
+        node: told(text, 'its leader, or while it has none, one of its holders'),
+        shard_group: told(integer, 'only in a cluster'),
+        leader: told(orNull(text), 'not of classic queues, like `members` and `online`'),
+        members: told(listOf(text), 'the nodes that hold its shard group'),
+        online: told(listOf(text), 'those of them that run'),
+        holders: told(
+          listOf(
+            allFields({ name: text, role: oneOf('leader', 'follower', 'down'), in_sync: flag }),
+          ),
+          'only in a cluster, and not in lists',
+        ),
         policy: orNull(text),
         operator_policy: orNull(text),
         dead_letter_exchange: told(text, 'the one that holds, by argument or policy'),
@@ -243,11 +253,11 @@ export const queues: Chapter = {
       rights: configures,
     }),
     'POST /queues/quorum/:vhost/:queue/replicas/add': does(
-      'Succeeds for a node of the cluster, which has a replica of every queue',
+      'Changes nothing, and succeeds if the node has a replica of the queue that is in sync',
       { body: allFields({ node: text }) },
     ),
     'POST /queues/quorum/replicas/on/:node/grow': does(
-      'Succeeds for a node of the cluster, which has a replica of every queue',
+      'Changes nothing, and succeeds if the node has a replica of every shard group that is in sync',
     ),
     'DELETE /queues/quorum/:vhost/:queue/replicas/delete': keepsReplicas,
     'DELETE /queues/quorum/replicas/on/:node/shrink': keepsReplicas,

@@ -57,6 +57,13 @@ export interface Queue extends QueueTotals {
   /** Clients may still declare it with any of these. */
   readonly earlier_arguments?: readonly Arguments[]
   readonly sorting?: boolean
+  /** Only a cluster has these. */
+  readonly shard_group?: number
+  readonly holders?: readonly {
+    readonly name: string
+    readonly role: 'leader' | 'follower' | 'down'
+    readonly in_sync: boolean
+  }[]
   readonly state: 'running' | 'paused'
   readonly condition: 'no_consumer' | 'paused' | 'running'
   readonly policy?: string | null
@@ -272,7 +279,15 @@ export interface Problem {
   /** A whole sentence. */
   readonly text: string
   readonly object: {
-    readonly type: 'node' | 'vhost' | 'user' | 'queue' | 'exchange' | 'connection' | 'link'
+    readonly type:
+      | 'cluster'
+      | 'node'
+      | 'vhost'
+      | 'user'
+      | 'queue'
+      | 'exchange'
+      | 'connection'
+      | 'link'
     /** Only of a link: `shovel`, `federation` or `mqtt-bridge`. */
     readonly kind?: string
     readonly vhost?: string
@@ -297,7 +312,6 @@ export interface Problem {
 export interface NodeStatus {
   readonly name: string
   readonly cluster_role?: string
-  readonly being_drained: boolean
   readonly uptime: number
   readonly mem_used: number
   readonly mem_limit: number

@@ -15,16 +15,22 @@ interface Props {
 /** From this part on, one should look after it. */
 const highFrom = 0.8
 
-export function Meter({ isBad = false, label, max, text, value }: Props): VNode {
-  const part = max > 0 ? Math.min(1, value / max) : 0
-  const tone = isBad ? 'bad' : part >= highFrom ? 'warning' : ''
+export function Meter({ label, text, ...bar }: Props): VNode {
   return (
     <div class="meter">
       <span>{label}</span>
       <span class="quiet">{text}</span>
-      <div class={`meter-bar ${tone}`} aria-hidden="true">
-        <div style={{ width: `${part * 100}%` }} />
-      </div>
+      <MeterBar {...bar} />
+    </div>
+  )
+}
+
+export function MeterBar({ isBad = false, max, value }: Omit<Props, 'label' | 'text'>): VNode {
+  const part = max > 0 ? Math.min(1, value / max) : 0
+  const tone = isBad ? 'bad' : part >= highFrom ? 'warning' : ''
+  return (
+    <div class={`meter-bar ${tone}`} aria-hidden="true">
+      <div style={{ width: `${part * 100}%` }} />
     </div>
   )
 }

@@ -12,7 +12,7 @@ A test sends the same requests to Warren as were sent to RabbitMQ 4.3.6, and com
 - \`GET /api/auth/hash_password/PASSWORD\` and bodies without the content type \`application/json\` still work. RabbitMQ 4.4 refuses both, which breaks older scripts.
 - Users have \`password_hash\` beside \`has_password\`, as before RabbitMQ 4.4, so that tools can change tags and keep the password.
 - A publish works during an alarm, so that an operator can still send a message. It is refused only [when memory runs out](../operate/memory.md#declarations-when-memory-runs-out). RabbitMQ 4.4 answers 503.
-- Every node has a replica of every queue. So the endpoints that add replicas of quorum queues succeed at once, and those that remove them answer 400.
+- A queue has the replicas of its shard group, which the cluster places itself. So the endpoints that add replicas of quorum queues succeed only if the node has them already, and those that remove them answer 400.
 - \`GET /api/users/USER/queues\` leaves out queues that came from definitions, or that Warren 0.1.0 has stored.
 - \`/api/init\`, \`/api/top\`, \`/api/process\` and \`/api/nodes/NAME/memory/ets\` are not there, since they serve RabbitMQ's own page or tell of Erlang. Neither are \`/api/trace-files\` and \`/api/traces/node\`: a trace is read at \`/api/traces/VHOST/NAME\`, on any node.
 - Names, routing keys and properties that do not fit AMQP 0-9-1 get a 400. RabbitMQ cuts some, and fails with 500 for others.

@@ -9,6 +9,10 @@ import {
 } from '../../../../gateways/http/prometheus/client-metrics.ts'
 import type { MetricHead } from '../../../../gateways/http/prometheus/exposition.ts'
 import { linkMetrics } from '../../../../gateways/http/prometheus/link-metrics.ts'
+import {
+  clusterMetrics,
+  memberMetrics,
+} from '../../../../gateways/http/prometheus/member-metrics.ts'
 import type { Families } from '../../../../gateways/http/prometheus/metrics.ts'
 import {
   bodySizeMetric,
@@ -122,6 +126,9 @@ test('the page of metrics is up to date', async () => {
     tables(churnFamilies),
     '\nHow many things are wrong, with the label `severity` (`critical`, `warning` or `info`):\n',
     table([problemMetric], ''),
+    '\n## A cluster\n',
+    '\nEvery node reports all of these, as the leader of shard group 0 sees them. Those of nodes have the label `node`.\n',
+    table([...clusterMetrics, ...memberMetrics], ''),
     '\n## Memory, only in `/metrics/memory-breakdown`\n',
     table(memoryMetrics),
     '\n## What is declared, only in `/metrics/detailed`\n',

@@ -41,7 +41,7 @@ export function NodeSection({ overview }: { readonly overview: Overview }): VNod
             node &&
               `${bytes(node.disk_free)}; below ${bytes(node.disk_free_limit)}, publishers are blocked`,
           ],
-          ['Cluster', node?.cluster_role && data?.map(roleText).join(', ')],
+          ['Name', node?.cluster_role && node.name],
           ['Runs for', node && duration(node.uptime)],
           [
             'Version',
@@ -52,8 +52,4 @@ export function NodeSection({ overview }: { readonly overview: Overview }): VNod
       />
     </Section>
   )
-}
-
-function roleText({ name, cluster_role: role, being_drained: isDrained }: NodeStatus): string {
-  return `${name} (${role}${isDrained ? ', drained' : ''})`
 }

@@ -80,11 +80,11 @@ function ProblemRow({ problem }: { readonly problem: Problem }): VNode {
   )
 }
 
-/** Undefined for the node, which this page is about. */
+/** Undefined for a node or the cluster, which this page is about. */
 function addressOf({ code, object: { kind, name, type, vhost } }: Problem): string | undefined {
   if (code === 'limit_refusing') return link('limits')
   if (kind === 'migration') return may('administrator') ? link(kind) : undefined
-  if (type === 'node') return undefined
+  if (type === 'node' || type === 'cluster') return undefined
   if (type === 'link')
     return seesLinks() ? link(kind === 'federation' ? kind : `${kind}s`) : undefined
   return link(`${type}s`, ...(vhost === undefined || type === 'connection' ? [] : [vhost]), name)

@@ -23,6 +23,7 @@ import { QueueConsumers } from './consumers.tsx'
 import { QueueDeadLetters } from './dead-letters.tsx'
 import { QueueDelayed } from './delayed.tsx'
 import { oldestText, QueueGrowth } from './growth.tsx'
+import { QueueHolders } from './holders.tsx'
 import { QueueLatencies } from './latencies.tsx'
 import { QueueMessages } from './messages.tsx'
 import { QueuePublishers } from './publishers.tsx'
@@ -79,6 +80,7 @@ export function QueuePage({ names }: PageProps): VNode | null {
       <QueueLatencies queue={queue} />
       <QueueDeadLetters queue={queue} />
       <QueueBindings queue={queue} path={path} />
+      <QueueHolders queue={queue} />
       <QueueSettings queue={queue} />
     </>
   )
