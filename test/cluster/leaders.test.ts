@@ -79,7 +79,7 @@ describe.skipIf(!hasNatsServer())('a cluster with three leaders', () => {
         .toMatchObject({ node: name, leader: name, messages: 1, message_bytes: 300_000 })
     }
     const { out } = await runWarren(['cluster', 'status', '--port', `${leaders[0].ports.http}`])
-    expect(out).toContain(`${leaders[2].name}\tfollower\t2\t`)
+    expect(out).toContain(`${leaders[2].name}\tfollower\t2\t0,1,2\t`)
   })
 
   test('puts classic and exclusive queues on the node of their client, and others if they ask for it', async () => {

@@ -5,6 +5,8 @@ import { path } from '../client/api.ts'
 import { CliError, exitCodes } from '../errors.ts'
 import type { Argument, Call, Verb } from '../verb.ts'
 import { waitWhile } from '../wait.ts'
+import { groupsIn, statusOf } from './cluster-status.ts'
+import { followMoves } from './move-progress.ts'
 
 export const nodeArgument: Argument = {
   name: 'node',
@@ -14,50 +16,23 @@ export const nodeArgument: Argument = {
 export const memberVerbs: readonly Verb[] = [
   {
     name: 'cluster status',
-    about: 'show which nodes lead, and how the others are',
-    run: async ({ api }) => {
-      const nodes = await api.list('/nodes')
-      const waiting = nodes.flatMap((node) => node['cluster_waiting_nodes'] ?? [])
-      const members = nodes.map((node) => ({
-        name: node['name'],
-        role: node['cluster_role'] ?? 'single node',
-        groups: groupsOf(node).join(','),
-        drained: node['being_drained'],
-        lag: node['replication_lag'],
-        pid: node['os_pid'],
-        problem: node['cluster_problem'],
-      }))
-      return {
-        columns: [
-          'name',
-          'role',
-          ...(hasGroups(nodes) ? ['groups'] : []),
-          'drained',
-          'lag',
-          'pid',
-          'problem',
-        ],
-        rows: [...members, ...waiting.map((name) => ({ name, role: 'waits to join' }))],
-      }
-    },
+    about: 'show which shard groups each node leads and holds, and how the nodes are',
+    run: async ({ api }) => statusOf(await api.list('/nodes')),
   },
   {
     name: 'cluster join',
-    about: 'add a node that was started and waits to join, and wait until it has all data',
+    about: 'add a node that was started and waits to join, and wait until it has its replicas',
     arguments: [nodeArgument],
     run: async (call, node = '') => {
       await call.api.put(path`/nodes/${node}/membership`)
-      await awaitNode(
-        call,
-        node,
-        (found, isResizing) => found !== undefined && !found['cluster_problem'] && !isResizing,
-      )
+      await followMoves(call, node, 'joins')
       return `Node ${node} has joined the cluster`
     },
   },
   {
     name: 'cluster leave',
-    about: 'remove a node from the cluster for good; it stops if it is running',
+    about:
+      'move the replicas of a node to the others, and remove it for good; it stops if it is running',
     arguments: [nodeArgument],
     run: leave,
   },
@@ -75,19 +50,9 @@ export const memberVerbs: readonly Verb[] = [
   },
   {
     name: 'cluster rebalance',
-    about:
-      'spread the leaders over the nodes, or move all to one; queues that move lose what is not durable',
+    about: 'spread the leaders over the nodes, or let one node lead all shard groups that it holds',
     arguments: [{ ...nodeArgument, optional: true }],
-    run: async (call, node) => {
-      if (node === undefined) return spreadLeaders(call)
-      await call.api.put(path`/nodes/${node}/leadership`)
-      await awaitNodes(call, `node ${node} is not done`, (nodes) =>
-        nodes.every((each) =>
-          each['name'] === node ? !each['cluster_problem'] : groupsOf(each).length === 0,
-        ),
-      )
-      return `Node ${node} is the leader`
-    },
+    run: (call, node) => (node === undefined ? spreadLeaders(call) : favour(call, node)),
   },
   {
     name: 'cluster drain',
@@ -110,9 +75,23 @@ export async function memberNamed({ api }: Call, node: string): Promise<Item> {
 }
 
 async function leave(call: Call, node = ''): Promise<string> {
+  const { node: asked } = await call.api.item('/overview?columns=node')
   await call.api.delete(path`/nodes/${node}/membership`)
-  await awaitNode(call, node, (found, isResizing) => found === undefined && !isResizing)
+  await followMoves(call, node, asked === node ? 'leaves and answers' : 'leaves')
   return `Node ${node} has left the cluster`
+}
+
+async function favour(call: Call, node: string): Promise<string> {
+  await call.api.put(path`/nodes/${node}/leadership`)
+  await awaitNode(
+    call,
+    node,
+    (found) =>
+      found['cluster_favoured'] === true &&
+      !found['cluster_problem'] &&
+      groupsIn(found, 'cluster_groups').length === groupsIn(found, 'cluster_replicas').length,
+  )
+  return `Node ${node} is the leader of all that it holds, until its restart or \`warren cluster rebalance\``
 }
 
 export async function spreadLeaders(call: Call): Promise<string> {
@@ -121,12 +100,14 @@ export async function spreadLeaders(call: Call): Promise<string> {
   if (nodes.length === 1) return 'A single node leads all queues'
   // RabbitMQ does not tell when it is done.
   if (!nodes.some((node) => 'cluster_role' in node)) return 'The leaders are being spread'
-  let isDivided = false
-  await awaitNodes(call, 'the leaders are not spread', (now) => {
-    isDivided = hasGroups(now)
-    return isSpread(now)
-  })
-  return isDivided
+  // A hand-over puts the holders out of sync for a moment, and only those in sync count for even leaders.
+  const unfit = nodes.filter((node) => node['cluster_problem']).map(({ name }) => name)
+  const isSettled = (node: Item): boolean =>
+    !node['cluster_favoured'] &&
+    node['cluster_leaders_even'] !== false &&
+    (!node['cluster_problem'] || node['running'] === false || unfit.includes(node['name']))
+  await awaitNodes(call, 'the leaders are not spread', (now) => now.every(isSettled))
+  return nodes.some((node) => groupsIn(node, 'cluster_replicas').some((group) => group > 0))
     ? 'The leaders are spread over the nodes that are in sync'
     : 'One node leads all queues, since cluster.leaders is 1'
 }
@@ -137,9 +118,9 @@ export async function drain(call: Call, node = ''): Promise<string> {
     call,
     node,
     (found) =>
-      found?.['being_drained'] === true &&
+      found['being_drained'] === true &&
       found['cluster_role'] !== 'leader' &&
-      groupsOf(found).length === 0,
+      groupsIn(found, 'cluster_groups').length === 0,
   )
   return `Node ${node} is drained`
 }
@@ -149,36 +130,14 @@ export async function revive(call: Call, node = ''): Promise<string> {
   await awaitNode(
     call,
     node,
-    (found) => found?.['being_drained'] === false && found['cluster_in_service'] !== false,
+    (found) => found['being_drained'] === false && found['cluster_in_service'] !== false,
   )
   return `Node ${node} takes clients again`
 }
 
-function groupsOf(node: Item): readonly number[] {
-  return (node['cluster_groups'] as readonly number[] | undefined) ?? []
-}
-
-function hasGroups(nodes: readonly Item[]): boolean {
-  return nodes.some((node) => groupsOf(node).some((group) => group > 0))
-}
-
-/** No node is in sync while a group is between two leaders. */
-function isSpread(nodes: readonly Item[]): boolean {
-  const fit = nodes.filter((node) => !node['cluster_problem'] && !node['being_drained'])
-  const counts = fit.map((node) => groupsOf(node).length)
-  return fit.length > 0 && Math.max(...counts) - Math.min(...counts) < 2
-}
-
-function awaitNode(
-  call: Call,
-  name: string,
-  isDone: (node: Item | undefined, isResizing: boolean) => boolean,
-): Promise<void> {
+function awaitNode(call: Call, name: string, isDone: (node: Item) => boolean): Promise<void> {
   return awaitNodes(call, `node ${name} is not done`, (nodes) =>
-    isDone(
-      nodes.find((each) => each['name'] === name),
-      nodes.some((each) => each['cluster_resizing'] === true),
-    ),
+    nodes.some((each) => each['name'] === name && isDone(each)),
   )
 }
 

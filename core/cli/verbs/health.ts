@@ -30,8 +30,11 @@ export async function check(call: Call, at: string, well: string): Promise<Repor
   const listening = Array.isArray(others)
     ? `${reason}. There are listeners for ${others.join(', ')}`
     : reason
+  const queues = itemsOf(found['queues']).map(
+    ({ name, virtual_host: vhost }) => `queue '${name}' in vhost '${vhost}'`,
+  )
   return {
-    text: alarms.join('\n') || listening,
+    text: alarms.join('\n') || [listening, ...queues].join('\n'),
     value: { ...found, result: 'error' },
     exitCode: exitCodes.unavailable,
   }

@@ -4,8 +4,8 @@ import { CliError, exitCodes } from '../errors.ts'
 import type { Verb } from '../verb.ts'
 
 const stop = 'send the process SIGTERM (or Ctrl-C), and it writes everything to disk and ends'
-const everywhere =
-  'every node has a replica of every queue, so `warren cluster join` and `warren cluster leave` add and remove replicas'
+const placed =
+  'a queue has the replicas of its shard group, which `warren cluster join` and `warren cluster leave` move'
 const status = '`warren cluster status` shows which nodes lead, and how far the others lag'
 const emptied = 'stop the broker, delete its data directory and start it again'
 
@@ -19,9 +19,9 @@ const instead: Readonly<Record<string, string>> = {
   force_boot: 'a cluster serves when a majority of its nodes runs',
   join_cluster:
     'start the new node with the settings of the cluster, and run `warren cluster join NODE` on a member',
-  shrink: everywhere,
-  delete_replica: everywhere,
-  delete_member: everywhere,
+  shrink: placed,
+  delete_replica: placed,
+  delete_member: placed,
   transfer_leadership: 'queues are led in groups, whose leaders `warren cluster rebalance` moves',
   metadata_store_status: status,
   coordinator_status: status,

@@ -1,9 +1,10 @@
-// The verbs about replicas and their leaders. Every node has a replica of every queue.
+// The verbs about replicas and their leaders. A queue has the replicas of its shard group.
 
 import { path } from '../client/api.ts'
 import { CliError, exitCodes } from '../errors.ts'
 import type { Call, Verb } from '../verb.ts'
 import { memberNamed, nodeArgument, spreadLeaders } from './cluster.ts'
+import { groupsIn } from './cluster-status.ts'
 import { check } from './health.ts'
 import { askedNode } from './overview.ts'
 import { queueArgument, queueOf } from './queues.ts'
@@ -28,10 +29,15 @@ export const replicaVerbs: readonly Verb[] = [
     arguments: [queueArgument],
     banner: ({ node }, queue) => `Status of stream ${queue} on node ${node} ...`,
     run: async (call, queue = '') => {
-      const { type, leader, members = [] } = await queueOf(call, queue, exitCodes.data)
+      const {
+        type,
+        leader,
+        members = [],
+        online = members,
+      } = await queueOf(call, queue, exitCodes.data)
       if (type !== 'stream') throw failure(`queue '${queue}' is no stream`)
       const rows = (members as string[]).map((node) => ({
-        role: node === leader ? 'writer' : 'replica',
+        role: node === leader ? 'writer' : (online as string[]).includes(node) ? 'replica' : 'down',
         node,
       }))
       return { columns: ['role', 'node'], rows }
@@ -39,7 +45,7 @@ export const replicaVerbs: readonly Verb[] = [
   },
   {
     name: 'grow',
-    about: 'fail unless a node has a replica of every queue, as each member has once it is in sync',
+    about: 'fail unless a node holds all shard groups already, and is in sync',
     arguments: [nodeArgument, { name: 'strategy', choices: ['all', 'even'] }],
     options: {
       ...Object.fromEntries(
@@ -48,23 +54,29 @@ export const replicaVerbs: readonly Verb[] = [
       'errors-only': { about: '', ignored: true },
     },
     // The value is the list of the queues that have got a new replica.
-    run: async (call, node = '') => ({ text: await checkReplicas(call, node), value: [] }),
+    run: async (call, node = '', strategy) => {
+      await requireWarren(call)
+      await call.api.post(path`/queues/quorum/replicas/on/${node}/grow`, { strategy })
+      return { text: `No queue needs a new replica on node ${node}`, value: [] }
+    },
   },
   ...['add_member', 'add_replica'].map(
     (name): Verb => ({
       name,
-      about: 'fail unless a node has a replica of a queue, as each member has once it is in sync',
+      about: 'fail unless a node holds the shard group of a queue already, and is in sync',
       arguments: [queueArgument, nodeArgument],
       run: async (call, queue = '', node = '') => {
         await queueOf(call, queue, exitCodes.data)
-        return checkReplicas(call, node)
+        await requireWarren(call)
+        await call.api.post(path`/queues/quorum/${call.vhost}/${queue}/replicas/add`, { node })
+        return `Node ${node} has a replica of queue ${queue} already`
       },
     }),
   ),
   {
     name: 'check_if_new_quorum_queue_replicas_have_finished_initial_sync',
     about: 'fail if this node is not in sync',
-    run: async (call) => checkReplicas(call, await askedNode(call)),
+    run: checkSync,
   },
   {
     name: 'check_if_node_is_quorum_critical',
@@ -100,12 +112,22 @@ export const replicaVerbs: readonly Verb[] = [
   },
 ]
 
-async function checkReplicas(call: Call, node: string): Promise<string> {
-  const { product_name: product } = await call.api.item('/overview')
+/** RabbitMQ would carry out these requests, without the options that were given. */
+async function requireWarren({ api }: Call): Promise<void> {
+  const { product_name: product } = await api.item('/overview')
   if (product !== 'Warren') throw failure(`for the replicas of ${product}, use its own tools`)
-  const { cluster_problem: problem } = await memberNamed(call, node)
-  if (problem !== undefined) throw failure(`node ${node} is not in sync: ${problem}`)
-  return `Node ${node} has a replica of every queue already`
+}
+
+async function checkSync(call: Call): Promise<string> {
+  const node = await askedNode(call)
+  await requireWarren(call)
+  const member = await memberNamed(call, node)
+  const inSync = groupsIn(member, 'cluster_replicas_in_sync')
+  const late = groupsIn(member, 'cluster_replicas').find((group) => !inSync.includes(group))
+  const problem =
+    member['cluster_problem'] ?? (late !== undefined && `it is getting shard group ${late}`)
+  if (problem) throw failure(`node ${node} is not in sync: ${problem}`)
+  return `All replicas on node ${node} are in sync`
 }
 
 function failure(text: string): CliError {

@@ -24,9 +24,10 @@ export const upgradeVerbs: readonly Verb[] = [
   },
   {
     name: 'await_online_quorum_plus_one',
-    about: 'wait until the cluster would keep its majority without this node',
+    about:
+      'wait until the cluster and its shard groups would keep their majorities without this node',
     timeoutSeconds: 120,
-    banner: () => 'Waiting until the cluster would keep its majority without this node ...',
+    banner: () => 'Waiting until all queues would keep their majority without this node ...',
     run: (call) => {
       let isRightNode = false
       return waitWhile(call, exitCodes.unavailable, async () => {

@@ -431,8 +431,12 @@ describe('in a cluster', () => {
       69,
       { 'DELETE /nodes/b%40localhost/membership': 400 },
     ],
-    ['rabbitmq-queues grow b@localhost all', 0, {}],
-    ['rabbitmq-streams add_replica log c@localhost', 69, { 'GET /queues/%2F/log': {} }],
+    ['rabbitmq-queues grow b@localhost all', 69, { 'GET /overview': { product_name: 'RabbitMQ' } }],
+    [
+      'rabbitmq-queues check_if_new_quorum_queue_replicas_have_finished_initial_sync',
+      69,
+      { 'GET /nodes': [{ ...a, cluster_replicas: [0, 1], cluster_replicas_in_sync: [0] }] },
+    ],
     [
       'rabbitmq-queues check_if_new_quorum_queue_replicas_have_finished_initial_sync',
       69,
@@ -450,13 +454,94 @@ describe('in a cluster', () => {
     expect([code, timesAsked(quorum), timesAsked('GET /overview')]).toEqual([0, 2, 1])
   })
 
-  test('rebalance waits until the leaders are spread', async () => {
-    const before = [{ ...a, cluster_groups: [0, 1] }, b]
-    const nodes = inTurn(before, before, [a, { ...b, cluster_groups: [1] }])
+  test.each([
+    ['rabbitmq-queues grow b@localhost even', 'replicas/on/b%40localhost/grow'],
+    ['rabbitmq-streams add_replica log b@localhost', '%2F/log/replicas/add'],
+  ])('%s succeeds only if the broker says that the replicas are there', async (line, at) => {
+    const answers = (status: number) => ({
+      'GET /queues/%2F/log': {},
+      [`POST /queues/quorum/${at}`]: status,
+    })
+    expect([(await ask(line, answers(204))).code, (await ask(line, answers(400))).code]).toEqual([
+      0, 65,
+    ])
+  })
+
+  test('rebalance waits until no lead would move, although the counts differ', async () => {
+    const even = {
+      ...a,
+      cluster_groups: [0, 1],
+      cluster_replicas: [0, 1],
+      cluster_leaders_even: true,
+    }
+    const uneven = [{ ...even, cluster_leaders_even: false }, b, c]
+    const nodes = inTurn(
+      uneven,
+      [{ ...even, cluster_favoured: true }, b, c],
+      uneven,
+      [even, { ...b, cluster_problem: 'it is catching up' }, c],
+      [even, b, c],
+    )
     const { out } = await ask('rabbitmq-queues rebalance all --vhost-pattern .*', {
       'GET /nodes': nodes,
     })
-    expect([out, timesAsked('GET /nodes')]).toEqual([expect.stringContaining('are spread'), 3])
+    expect([out, timesAsked('GET /nodes')]).toEqual([expect.stringContaining('are spread'), 5])
+  })
+
+  test('rebalance to a node waits until it leads the groups that it holds', async () => {
+    const leading = (...cluster_groups: number[]) => [
+      a,
+      { ...b, cluster_favoured: true, cluster_replicas: [1, 2], cluster_groups },
+    ]
+    const { code } = await ask('warren cluster rebalance b@localhost', {
+      'GET /nodes': inTurn(leading(1), leading(1, 2)),
+    })
+    expect([code, timesAsked('GET /nodes')]).toEqual([0, 2])
+  })
+
+  const moving = (text: string) => ({ ...a, cluster_move: { text, to: b.name } })
+
+  test('status shows what each node leads and holds, how full it is, and the move', async () => {
+    const holder = {
+      ...b,
+      cluster_replicas: [0, 1],
+      cluster_zone: 'west',
+      disk_free: 256,
+      disk_total: 1024,
+    }
+    const { out } = await ask('warren cluster status --json', {
+      'GET /nodes': [{ ...moving('it moves'), cluster_leaving: true }, holder],
+    })
+    expect(JSON.parse(out)).toMatchObject([
+      { leads: '0', note: 'it is leaving' },
+      { leads: '', holds: '0,1', zone: 'west', disk: '75% of 1.0 KiB', note: 'it moves' },
+    ])
+  })
+
+  test.each([
+    ['join', [a, b], 'has joined'],
+    ['leave', [a], 'has left'],
+  ])('%s prints each step once, and ends with the last move', async (verb, last, done) => {
+    const nodes = inTurn(
+      [moving('one'), b],
+      [moving('one'), b],
+      503,
+      [moving('two'), ...last.slice(1)],
+      last,
+    )
+    expect(await ask(`warren cluster ${verb} b@localhost`, { 'GET /nodes': nodes })).toEqual({
+      code: 0,
+      out: expect.stringContaining(done),
+      err: 'one\ntwo\n',
+    })
+  })
+
+  test('a join that outlasts its timeout says what it waits for', async () => {
+    const answers = { 'GET /nodes': () => [moving('it copies'), b] }
+    expect(await ask('warren cluster join b@localhost -t 2', answers)).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('the work goes on'),
+    })
   })
 
   test.each<[string, object, ApiServer['answers']]>([
@@ -483,8 +568,16 @@ describe('in a cluster', () => {
       [
         { role: 'replica', node: a.name },
         { role: 'writer', node: b.name },
+        { role: 'down', node: c.name },
       ],
-      { 'GET /queues/%2F/log': { type: 'stream', leader: b.name, members: [a.name, b.name] } },
+      {
+        'GET /queues/%2F/log': {
+          type: 'stream',
+          leader: b.name,
+          members: [a.name, b.name, c.name],
+          online: [a.name, b.name],
+        },
+      },
     ],
   ])('%s tells programs the truth', async (line, json, answers) => {
     expect(JSON.parse((await ask(`${line} --formatter json`, answers)).out)).toMatchObject(json)
