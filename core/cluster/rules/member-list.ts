@@ -75,10 +75,14 @@ export function withoutNode(list: MemberList, name: string): MemberList {
     nodes: list.nodes.filter((node) => node.name !== name),
     removed: [...list.removed, name].slice(-removedMax),
     holders: list.holders.map((names) => names.filter((each) => each !== name)),
-    // A group that has lost a holder needs both the old and the new one.
-    move: move && list.holders[move.group]?.includes(name) ? undefined : move,
+    move: move && holdersOf(list, move.group).includes(name) ? afterLoss(move, name) : move,
     leaving: leaving === name ? undefined : leaving,
   })
+}
+
+/** A group that loses a holder during a move needs both the old and the new one. */
+function afterLoss({ group, to }: ReplicaMove, lost: string): ReplicaMove | undefined {
+  return to === undefined || to === lost ? undefined : { group, to }
 }
 
 export function withMoveBegun(list: MemberList, move: ReplicaMove): MemberList {

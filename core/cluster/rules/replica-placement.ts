@@ -1,6 +1,7 @@
 // Where the replicas of the groups belong: each group in as many zones as possible, and then equally many on each node.
 
 import type { ReplicaMove } from '../../../shared/cluster.ts'
+import { clusterSize } from '../../../shared/cluster.ts'
 import type { MemberList } from './member-list.ts'
 import { groupsOn, holdersOf, withMoveBegun, withMoveEnded } from './member-list.ts'
 
@@ -67,14 +68,16 @@ function neededMove(
   served: (group: number) => boolean = () => true,
 ): ReplicaMove | undefined {
   const { leaving, replicas, nodes } = list
-  const wanted = Math.min(replicas, nodes.length - (leaving === undefined ? 0 : 1))
+  const remaining = nodes.length - (leaving === undefined ? 0 : 1)
+  const wanted = Math.min(replicas, Math.max(clusterSize.min, remaining))
   const groups = [...list.holders.entries()].filter(([group]) => served(group))
   for (const [group, holders] of groups.sort(([, a], [, b]) => a.length - b.length)) {
     const from = holders.find((name) => name === leaving)
     const staying = holders.filter((name) => name !== leaving)
     if (staying.length < wanted) {
       const to = bestNewHolder(list, sites, group, staying)
-      if (to !== undefined) return { group, from, to }
+      // A group that is short gives up no holder.
+      if (to !== undefined) return holders.length < wanted ? { group, to } : { group, from, to }
     } else if (from !== undefined) return { group, from }
     else if (staying.length > wanted && staying.every((name) => sites.some(isNamed(name)))) {
       const cost = (name: string): number => costOf(list, sites, name, without(holders, name))

@@ -333,6 +333,8 @@ class World {
     const { committed } = this
     const leader = this.registry()
     if (leader === undefined) return 'the registry has no leader'
+    // It waits for a node to join.
+    if (committed.leaving !== undefined && committed.nodes.length <= 3) return undefined
     if (leader.changes.resizing) return `it waits: ${leader.changes.resizing.text}`
     const zones = new Set(committed.nodes.map(({ name }) => zoneOf(name))).size
     for (const [group, holders] of committed.holders.entries()) {

@@ -76,6 +76,15 @@ test('while a node is down, only what is missing is made up for', () => {
   expect(settle(without, upOf(without), (group) => group !== stopped).moves).toBe(2)
 })
 
+test('a node that leaves keeps a replica until its group has three others', () => {
+  const short = withoutNode(changed(founded(5), { leaving: 'a' }), 'b')
+  expect([...plannedMoves(short, sitesOf(short), (group) => group === 0)]).toEqual([
+    { group: 0, to: expect.any(String) },
+    { group: 0, from: 'a', to: expect.any(String) },
+  ])
+  expect(groupsOn(settle(withoutNode(short, 'c')).after, 'a')).toEqual(groupsOn(short, 'a'))
+})
+
 test.each([
   [3, 3],
   [4, 5],
