@@ -1,4 +1,4 @@
-/** Three nodes of Warren or of RabbitMQ on this machine. */
+/** A cluster of Warren or of RabbitMQ on this machine. */
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -8,6 +8,7 @@ import { connect } from 'amqplib'
 import { signalNatsServer } from '../../core/cluster/nats/nats-server.ts'
 import { natsFolder } from '../../core/cluster/node/cluster-directory.ts'
 import { serviceListeners } from '../../shared/config/services.ts'
+import type { Machine } from '../../test/cluster/cluster.ts'
 import { freePort } from '../../test/support/free-port.ts'
 import type { Broker } from '../peers/broker.ts'
 import { launchBroker } from '../peers/broker.ts'
@@ -31,13 +32,17 @@ export type Cluster = {
   setDrained?(node: Broker, isDrained: boolean): Promise<void>
 }
 
-const hosts = ['127.0.0.1', '127.0.0.2', '127.0.0.3']
+export type WarrenCluster = Cluster & { readonly folders: readonly string[] }
 
-/** `checkout` is the folder of another build. */
+const loopbackHosts = ['127.0.0.1', '127.0.0.2', '127.0.0.3']
+
+/** `checkout` is the folder of another build. Without `machines`, it has three nodes on the loopback. */
 export async function startWarrenCluster(
   more: readonly string[],
   checkout?: string,
-): Promise<Cluster> {
+  machines?: readonly Machine[],
+): Promise<WarrenCluster> {
+  const hosts = machines?.map(({ host }) => host) ?? loopbackHosts
   const main = checkout ? mainOfBuild(checkout) : ownMain
   const folders = hosts.map(() => mkdtempSync(join(tmpdir(), 'warren-bench-cluster-')))
   const names = hosts.map((host) => `bench@${host}`)
@@ -52,16 +57,18 @@ export async function startWarrenCluster(
         await freePort(),
         await freePort(),
       ]
+      const { host = '127.0.0.1', prefix = [] } = machines?.[index] ?? {}
+      const [command, ...args] = [...prefix, nodeFor(main), main, 'start', '--data-dir', folder]
       const settings = [
         `cluster.nodes=${names}`,
         `cluster.node=${names[index]}`,
         `cluster.secret=${folders[0]}`,
         'cluster.port=25772',
         `cluster.nats_server=${process.env['NATS_SERVER'] ?? 'nats-server'}`,
-        `listeners.tcp.local=127.0.0.1:${port}`,
-        `management.tcp.local=127.0.0.1:${managementPort}`,
-        `mqtt.listeners.tcp.local=127.0.0.1:${mqttPort}`,
-        `stream.listeners.tcp.local=127.0.0.1:${streamPort}`,
+        `listeners.tcp.local=${host}:${port}`,
+        `management.tcp.local=${host}:${managementPort}`,
+        `mqtt.listeners.tcp.local=${host}:${mqttPort}`,
+        `stream.listeners.tcp.local=${host}:${streamPort}`,
         ...unused.map(({ key }) => `${key}=none`),
         // Another build may not know this key.
         ...(checkout ? [] : ['mqtt.retained_message_store.max_messages=infinity']),
@@ -71,11 +78,11 @@ export async function startWarrenCluster(
       process.once('exit', killNats)
       return launchBroker({
         label: 'Warren',
-        command: nodeFor(main),
-        args: [main, 'start', '--data-dir', folder, ...settings.flatMap((each) => ['--set', each])],
+        command,
+        args: [...args, ...settings.flatMap((each) => ['--set', each])],
         env: { ...process.env, SYS_PREFIX: folder },
         port,
-        ports: { managementPort, mqttPort, streamPort },
+        ports: { host, managementPort, mqttPort, streamPort },
         readyTimeoutMs: 60_000,
         cleanUp: () => {
           killNats()
@@ -87,6 +94,7 @@ export async function startWarrenCluster(
   let engine: ReturnType<typeof openEngine> | undefined
   return {
     nodes,
+    folders,
     timeEngine: async (seconds, way) => {
       engine ??= openEngine(natsLogin(folders[0] as string), names)
       return (await engine)(seconds, way)
@@ -122,7 +130,7 @@ function callApi(
     authorization: `Basic ${btoa('guest:guest')}`,
     ...(body && { 'content-type': 'application/json' }),
   }
-  return fetch(`http://127.0.0.1:${target.managementPort}/api${path}`, {
+  return fetch(`http://${target.host}:${target.managementPort}/api${path}`, {
     method,
     headers,
     body: body ?? null,
@@ -183,7 +191,7 @@ async function healthyNames(broker: Broker): Promise<string[]> {
 
 export async function startRabbitmqCluster(installation: RabbitmqInstallation): Promise<Cluster> {
   const epmdPort = await freePort()
-  const names = hosts.map((_, index) => `warren-bench-${index}@localhost`)
+  const names = loopbackHosts.map((_, index) => `warren-bench-${index}@localhost`)
   const nodes = await Promise.all(
     names.map((name) => startRabbitmq(installation, false, { name, names, epmdPort })),
   )

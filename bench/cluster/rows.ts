@@ -178,7 +178,7 @@ export const rows: Readonly<Record<string, (cluster: Subject) => Promise<number>
       ? measureFailover(cluster, { signal: 'SIGKILL', bindings: 100_000 })
       : Number.NaN,
   'leader of another group killed among 100,000 bindings, ms': async (cluster) =>
-    cluster.settings.includes('cluster.leaders=3') && cluster.nodes[0]?.target.managementPort
+    !cluster.settings.includes('cluster.leaders=1') && cluster.nodes[0]?.target.managementPort
       ? measureFailover(cluster, { signal: 'SIGKILL', bindings: 100_000, otherLeader: true })
       : Number.NaN,
   'drained with 100,000 bindings, ms': async (cluster) =>

@@ -25,6 +25,10 @@ export function cpuUsOf(pid: number): number | undefined {
   }
 }
 
+export function processTree(pid: number): number[] {
+  return [pid, ...childrenOf(pid).flatMap(processTree)]
+}
+
 function childrenOf(pid: number): number[] {
   return readdirSync(`/proc/${pid}/task`).flatMap((thread) => {
     try {

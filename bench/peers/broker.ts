@@ -121,7 +121,7 @@ class LaunchedBroker implements Broker {
         this.startMs = performance.now() - startedAt
         // Warren serves AMQP first: the listeners of other protocols may still be on their way.
         for (const port of Object.values(this.#launch.ports ?? {}))
-          if (typeof port === 'number') await accepting(port, deadline)
+          if (typeof port === 'number') await accepting(port, this.target.host, deadline)
         return
       }
       if (hasEnded(child) || performance.now() > deadline) {
@@ -195,14 +195,15 @@ export async function attachBroker(label: string, target: Target): Promise<Broke
 }
 
 /** Waits until somebody listens on `port`; after `deadline` whoever needs the port will say so. */
-async function accepting(port: number, deadline: number): Promise<void> {
-  while (!(await accepts(port)) && performance.now() < deadline) await sleep(PROBE_INTERVAL_MS)
+async function accepting(port: number, host: string, deadline: number): Promise<void> {
+  while (!(await accepts(port, host)) && performance.now() < deadline)
+    await sleep(PROBE_INTERVAL_MS)
 }
 
-/** Whether somebody listens on a port of the loopback. */
-export function accepts(port: number): Promise<boolean> {
+/** Whether somebody listens on a port. */
+export function accepts(port: number, host = '127.0.0.1'): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connect({ port, host: '127.0.0.1' })
+    const socket = connect({ port, host })
     socket.once('connect', () => {
       socket.destroy()
       resolve(true)

@@ -1,4 +1,4 @@
-// Three network namespaces on a bridge, with a small file system each. It needs root, `ip`, `nft` and Python, and has to
+// Network namespaces on a bridge, with a small file system each. It needs root, `ip`, `nft` and Python, and has to
 // run in namespaces of its own (`unshare --net --mount`), with which all of it goes away.
 
 import type { ChildProcess } from 'node:child_process'
@@ -14,7 +14,7 @@ function run(line: string): string {
   return execFileSync(program, args, { encoding: 'utf8' })
 }
 
-export function createMachines(): Machine[] {
+export function createMachines(count = 3): Machine[] {
   if (Object.keys(networkInterfaces()).some((name) => name !== 'lo')) {
     throw new Error('partitions need namespaces of their own: run this by `unshare --net --mount`')
   }
@@ -22,7 +22,8 @@ export function createMachines(): Machine[] {
   run('mount -t tmpfs none /run/netns')
   run('ip link add switch up type bridge')
   run('ip address add 10.18.0.100/24 dev switch')
-  return [1, 2, 3].map((number) => {
+  return Array.from({ length: count }, (_, index) => {
+    const number = index + 1
     const host = `10.18.0.${number}`
     run(`ip netns add ${host}`)
     run(`ip link add port${number} up master switch type veth peer name eth0 netns ${host}`)
