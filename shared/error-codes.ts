@@ -27,6 +27,7 @@ export const errorCodes = [
   // The node
   'gateway_crashed',
   'internal_error',
+  'replaced_by_standby',
   'thread_hung',
 ] as const
 

@@ -1,6 +1,7 @@
 // What operators change on one running node. Its main thread carries that out (core/node/supervisor/node-control.ts).
 
 import type { Config } from './config/schema.ts'
+import type { StandbyStatus } from './standby.ts'
 
 /** The settings that can be given a value directly. None of them names a file. */
 export const settableKeys = [
@@ -18,6 +19,8 @@ export type NodeRequest =
   | { readonly op: 'set'; readonly key: SettableKey; readonly value: string }
   | { readonly op: 'reload' }
   | { readonly op: 'reopenLogs' }
+  /** It changes nothing. */
+  | { readonly op: 'standby' }
 
 /** What a reload has found. It has no value of a setting that could be a secret. */
 export interface Reload {
@@ -32,6 +35,7 @@ export interface Reload {
 
 export interface NodeAnswer {
   readonly reload?: Reload
+  readonly standby?: StandbyStatus | undefined
   /** Why nothing was changed. */
   readonly refusal?: string
   /** Why the node has not answered. */

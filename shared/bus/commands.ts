@@ -6,6 +6,7 @@ import type { Refusal } from '../errors.ts'
 import type { Limit, LimitRefusals } from '../limit-names.ts'
 import type { FieldTable } from '../message/value.ts'
 import type { QueueSettings, QueueTypeName } from '../queue-settings.ts'
+import type { QueueCount, QueueSpan } from '../standby.ts'
 import type { NamedPassword, StoredPassword } from '../topology/passwords.ts'
 import type { SameIds } from '../topology/same-ids.ts'
 import type { Answered, Done } from './answered.ts'
@@ -29,6 +30,8 @@ export type OperatorCommand =
   | ClientCommand
   | RouteCommand
   | TraceCommand
+  /** The queues with messages beside those that a promoted standby has. */
+  | { readonly op: 'countUncopied'; readonly copied: readonly QueueSpan[] }
 
 type SettingCommand = VhostCommand | UserCommand | PolicyCommand | ParameterCommand | LimitCommand
 
@@ -442,6 +445,7 @@ export interface CommandReplies extends DelayReplies, StreamReplies, RouteReplie
   readonly listConsumers: ConsumerPage
   readonly loginAttempts: { readonly items: readonly LoginCounts[] }
   readonly openCounts: { readonly counts: readonly number[] }
+  readonly countUncopied: { readonly items: readonly QueueCount[] }
   readonly refusingLimits: { readonly items: readonly LimitRefusals[] }
   readonly forgetLoginAttempts: Done
   readonly throttledLogins: { readonly items: readonly ThrottledLogins[] }

@@ -14,6 +14,7 @@ import { loginSettings } from './login-settings.ts'
 import { mqttSettings } from './mqtt-settings.ts'
 import { securitySettings } from './security-settings.ts'
 import type { SettingTable, SettingValue } from './setting.ts'
+import { standbySettings } from './standby-settings.ts'
 import { stompSettings } from './stomp-settings.ts'
 import { streamSettings } from './stream-settings.ts'
 import { webTlsSettings } from './tls-settings.ts'
@@ -583,6 +584,7 @@ export const settings: typeof ownSettings &
   typeof websocketSettings &
   typeof vhostSettings &
   typeof clusterSettings &
+  typeof standbySettings &
   typeof eventSettings &
   typeof logSettings &
   typeof loginSettings &
@@ -600,6 +602,7 @@ export const settings: typeof ownSettings &
   ...websocketSettings,
   ...vhostSettings,
   ...clusterSettings,
+  ...standbySettings,
   ...eventSettings,
   ...logSettings,
   ...loginSettings,

@@ -15,6 +15,7 @@ const ownSettings = [
   /^(vm_memory_high_watermark|disk_free_limit|gateways|log|cluster_formation)\./,
   /^(channel_max_per_node|(mqtt|stomp|stream)\.max_connections)$/,
   /^total_memory_available_override_value$/,
+  /^standby\.(listen|primary|buffer)$/,
   /^(shards|shard_thread|thread_timeout|queue_memory_budget|max_connections|core_dumps|cluster_name|node_tags)$/,
   /^cluster\.(nodes?|secret|port|nats_server|failure_timeout|standby|leaders)$/,
 ]

@@ -22,6 +22,8 @@ import { checkRequiredFiles, isRequiredFile } from './required-files.ts'
 export interface ReplicaEvents {
   /** A block with so many file ops and bytes is in the files. */
   onApplied(id: BlockId, ops: number, bytes: number): void
+  /** Called before `onApplied`, with the block of the feed and the id of the one before it. */
+  readonly onBlock?: ((before: BlockId, block: FeedBlock) => void) | undefined
   /** A file is missing, or a sync has failed and the files may lack anything since the checkpoint. The node has to end. */
   onBroken(error: unknown): void
 }
@@ -75,9 +77,17 @@ export class Replica implements SyncedLog {
     return this.position.seen
   }
 
-  write({ id, seen, ops: words }: FeedBlock): void {
+  write(block: FeedBlock): void {
+    const before = this.id
     // The first op says which block this is.
-    const ops = splitOps(words).slice(1)
+    const ops = splitOps(block.ops).slice(1)
+    this.writeOps(block.id, block.seen, ops)
+    this.events.onBlock?.(before, block)
+    this.events.onApplied(block.id, ops.length, block.ops.byteLength)
+  }
+
+  /** As `write`, for a block that comes from no feed. */
+  writeOps(id: BlockId, seen: readonly number[], ops: readonly Int32Array[]): void {
     // The follower brings the block again, as after an error of the disk.
     if (this.nameHolds > 0 && ops.some((op) => removesName.has(decodeOp(op).kind)))
       throw new Error('the files are being linked for a snapshot')
@@ -91,7 +101,6 @@ export class Replica implements SyncedLog {
     const { exactAt, ends = [] } = this.position
     const next = { id, seen, ops: 0, ends: endsAfter(ends, this.id, id) }
     this.position = exactAt && isBefore(id, exactAt) ? { ...next, exactAt } : next
-    this.events.onApplied(id, ops.length, words.byteLength)
   }
 
   /** No file or folder is renamed or removed until `work` is done. */

@@ -79,6 +79,11 @@ export class RowFile implements RowLog {
     return hasRoom
   }
 
+  close(): void {
+    if (this.openFd !== undefined) this.disk.close(this.openFd)
+    this.openFd = undefined
+  }
+
   private hasRoomFor(allRows: AllRows): boolean {
     const bytesMax = this.disk.freeBytes(this.path) / spaceFactor
     if (this.size() <= bytesMax) return true

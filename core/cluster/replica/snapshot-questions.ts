@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { BlockId } from '../../store/format/feed-record.ts'
 
 export interface SnapshotSize {
   readonly bytes: number
@@ -22,7 +23,8 @@ interface FileRange {
 /** Each is answered before the next part of the snapshot is sent. */
 export type SnapshotQuestion =
   | { readonly ask: 'sizes'; readonly paths: readonly string[] }
-  | ({ readonly ask: 'begin' } & SnapshotSize)
+  /** The blocks behind `after` will have to be applied to the snapshot. */
+  | ({ readonly ask: 'begin'; readonly after: BlockId } & SnapshotSize)
   | ({ readonly ask: 'digest' } & FileRange)
   | { readonly ask: 'keep'; readonly path: string; readonly size: number }
 
@@ -49,6 +51,7 @@ const pathsPerQuestion = 500
 export async function announce(
   folder: string,
   files: readonly SnapshotFile[],
+  after: BlockId,
   ask: Ask,
 ): Promise<TryToKeep> {
   const large = files.filter(({ size }) => size >= comparedBytesMin)
@@ -63,7 +66,7 @@ export async function announce(
     bytes += file.size
     if (!alike.has(file)) roomBytes += Math.min(file.size, file.diskBytes)
   }
-  await ask({ ask: 'begin', bytes, roomBytes })
+  await ask({ ask: 'begin', after, bytes, roomBytes })
   return async (file) => alike.has(file) && keepIfEqual(folder, file, ask)
 }
 

@@ -17,6 +17,7 @@ import { dirname, join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Disk } from '../../store/files/disk.ts'
 import { replicaFiles } from '../../store/files/layout.ts'
+import type { BlockId } from '../../store/format/feed-record.ts'
 import type { ReplicaPosition } from './checkpoint.ts'
 import { writeCheckpoint } from './checkpoint.ts'
 import type { FileOp } from './file-op.ts'
@@ -48,7 +49,18 @@ export interface SnapshotSource {
 }
 
 /** A folder has the size 0. */
-type Entry = Pick<FileOp, 'kind'> & SnapshotFile
+export type SnapshotEntry = Pick<FileOp, 'kind'> & SnapshotFile
+
+/** Files that change while they are sent. */
+export interface SnapshotOrigin {
+  /** The files have all up to here. */
+  readonly position: ReplicaPosition
+  /** Fills a folder, as `linkTree` does. */
+  link(to: string): Promise<SnapshotEntry[]>
+  /** The last block of which the files may have a part by now. */
+  exactAt(): BlockId
+}
+
 type SendOp = (op: FileOp) => Promise<void>
 
 const readBytesMax = 16 * dataBytesMax
@@ -59,14 +71,31 @@ const entriesPerBatch = 32
 const smallFileBytes = readBytesMax / entriesPerBatch
 
 /** `folder` is that of `replica`. The links are made in `scratch`. */
-export async function sendSnapshot(
+export function sendSnapshot(
   folder: string,
   replica: Replica,
   scratch: string,
   send: (part: SnapshotPart) => Promise<void>,
   ask: Ask,
 ): Promise<void> {
-  const { position } = replica
+  const origin: SnapshotOrigin = {
+    position: replica.position,
+    link: (to) => replica.keepingNames(() => linkTree(replicaFiles(folder), to)),
+    exactAt: () => {
+      const { id, failure } = replica
+      // A block that the disk has refused may be in the files in part.
+      return failure === undefined ? id : { ...id, number: id.number + 1 }
+    },
+  }
+  return sendFiles(origin, scratch, send, ask)
+}
+
+export async function sendFiles(
+  { position, link, exactAt }: SnapshotOrigin,
+  scratch: string,
+  send: (part: SnapshotPart) => Promise<void>,
+  ask: Ask,
+): Promise<void> {
   const links = mkdtempSync(join(scratch, 'snapshot-'))
   const sendOp: SendOp = (op) => {
     const words = new Int32Array(wordsOfOp(op))
@@ -74,16 +103,11 @@ export async function sendSnapshot(
     return send(Buffer.from(words.buffer))
   }
   try {
-    const entries = await replica.keepingNames(() => linkTree(replicaFiles(folder), links))
-    const tryToKeep = await announce(links, entries, ask)
+    const entries = await link(links)
+    const tryToKeep = await announce(links, entries, position.id, ask)
     for (let at = 0; at < entries.length; at += entriesPerBatch)
       await sendBatch(links, entries.slice(at, at + entriesPerBatch), sendOp, tryToKeep)
-    const { id, failure } = replica
-    // A block that the disk has refused may be in the files in part.
-    await send({
-      ...position,
-      exactAt: failure === undefined ? id : { ...id, number: id.number + 1 },
-    })
+    await send({ ...position, exactAt: exactAt() })
   } finally {
     await rm(links, { recursive: true, force: true })
   }
@@ -92,12 +116,12 @@ export async function sendSnapshot(
 /** Each step waits for a turn of the event loop, which is long on a busy leader. So small files go side by side. */
 async function sendBatch(
   folder: string,
-  entries: Entry[],
+  entries: SnapshotEntry[],
   sendOp: SendOp,
   tryToKeep: TryToKeep,
 ): Promise<void> {
   await Promise.all(entries.map(sendOp))
-  const sendData = async ({ path, size }: Entry): Promise<void> => {
+  const sendData = async ({ path, size }: SnapshotEntry): Promise<void> => {
     let at = 0
     // A busy file may grow between any two reads. The feed brings what is appended.
     const options = { end: size - 1, highWaterMark: readBytesMax }
@@ -111,25 +135,27 @@ async function sendBatch(
     if (file.size > smallFileBytes && !(await tryToKeep(file))) await sendData(file)
 }
 
-/** Replaces the replica in `folder`, but only when the whole snapshot is on disk. */
+/** Replaces the replica in `folder`, but only when the whole snapshot is on disk. Equal files are kept from the replica `known`. */
 export async function receiveSnapshot(
   disk: Disk,
   folder: string,
   scratch: string,
   source: SnapshotSource,
   watcher: SnapshotWatcher,
-): Promise<void> {
+  known: string = folder,
+): Promise<ReplicaPosition> {
   const work = mkdtempSync(join(scratch, 'snapshot-'))
   const [copy, old] = [join(work, 'new'), join(work, 'old')]
   const tree = new FileTree(disk, replicaFiles(copy))
   try {
-    const position = await receiveFiles(tree, replicaFiles(folder), source, watcher)
+    const position = await receiveFiles(tree, replicaFiles(known), source, watcher)
     await tree.syncInBackground()
     await syncIfThere(writeCheckpoint(disk, copy, { all: position }))
     disk.syncFolder(copy)
     if (existsSync(folder)) disk.rename(folder, old)
     disk.rename(copy, folder)
     disk.syncFolder(dirname(folder))
+    return position
   } finally {
     tree.close()
     // If the old replica cannot be put back either, this throws, and nothing is removed.
@@ -169,21 +195,33 @@ async function receiveFiles(
   }
 }
 
-/** The entries are also the ops that create the same folders and empty files. */
-async function linkTree(from: string, to: string): Promise<Entry[]> {
-  const entries: Entry[] = []
+/**
+ * The entries are also the ops that create the same folders and empty files. What a single node removes meanwhile is
+ * left out.
+ */
+export async function linkTree(
+  from: string,
+  to: string,
+  isWanted: (path: string) => boolean = () => true,
+): Promise<SnapshotEntry[]> {
+  const entries: SnapshotEntry[] = []
   const linkFolder = async (below: string): Promise<void> => {
     for (const entry of readdirSync(join(from, below), { withFileTypes: true })) {
       const path = join(below, entry.name)
+      if (!isWanted(path)) continue
       if ((entries.length + 1) % linksPerTurn === 0) await nextTurn()
-      if (entry.isDirectory()) {
-        entries.push({ kind: FileOpKind.makeFolder, path, size: 0, diskBytes: 0 })
-        mkdirSync(join(to, path))
-        await linkFolder(path)
-      } else {
-        linkSync(join(from, path), join(to, path))
-        const { size, blocks } = statSync(join(to, path))
-        entries.push({ kind: FileOpKind.create, path, size, diskBytes: 512 * blocks })
+      try {
+        if (entry.isDirectory()) {
+          entries.push({ kind: FileOpKind.makeFolder, path, size: 0, diskBytes: 0 })
+          mkdirSync(join(to, path), 0o700)
+          await linkFolder(path)
+        } else {
+          linkSync(join(from, path), join(to, path))
+          const { size, blocks } = statSync(join(to, path))
+          entries.push({ kind: FileOpKind.create, path, size, diskBytes: 512 * blocks })
+        }
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || !existsSync(to)) throw error
       }
     }
   }

@@ -176,6 +176,8 @@ export interface Log {
   annotate(log: QueueLog, position: number, table: Uint8Array): void
   /** Whether the log has the message at `position`, and it is not settled. */
   isAlive(log: QueueLog, position: number): boolean
+  /** For how many positions in [from, to) that holds. */
+  countAlive(log: QueueLog, from: number, to: number): number
   /**
    * The first position from `from` on whose message is in the log and not settled; `Infinity`:
    * there is none.
@@ -271,6 +273,10 @@ export class MemoryLog implements Log {
 
   isAlive(_log: QueueLog, _position: number): boolean {
     return false
+  }
+
+  countAlive(_log: QueueLog, _from: number, _to: number): number {
+    return 0
   }
 
   nextAlive(_log: QueueLog, _from: number): number {

@@ -188,6 +188,7 @@ export type RegistryCommandName = Exclude<
   | ClientCommandName
   | DeclarationCommandName
   | 'tryCommands'
+  | 'countUncopied'
   | RouteCommandName
   | TraceCommandName
 >

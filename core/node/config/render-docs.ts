@@ -23,6 +23,7 @@ const subjects: readonly (readonly [title: string, keys: RegExp])[] = [
   ['STOMP', /^(web_)?stomp\./],
   ['Shovels', /^(shovel|links|amqp(10)?_client)\./],
   ['Cluster', /^cluster(_formation)?\./],
+  ['Standby at another site', /^standby\./],
   [
     'Logins and passwords',
     /^(auth_(?!mech)|password_|credential_|management\.(oauth|disable_basic))/,

@@ -11,6 +11,7 @@ import type {
   RecordsSetting,
   ScalarSetting,
 } from '../../../shared/config/setting.ts'
+import { findStandbyProblems } from '../../../shared/config/standby-settings.ts'
 import { webTlsGroups, webTlsOptions } from '../../../shared/config/tls-settings.ts'
 import { findClusterProblems } from './cluster-problems.ts'
 import { findHttpProblems } from './http-problems.ts'
@@ -121,6 +122,7 @@ export class Resolution {
     if (config.initial_frame_max > config.frame_max)
       complain('initial_frame_max', 'initial_frame_max must not be larger than frame_max')
     findClusterProblems(config, complain)
+    findStandbyProblems(config, complain)
     findHttpProblems(config, complain)
     findLoginProblems(config, complain)
     findLogProblems(config, complain)

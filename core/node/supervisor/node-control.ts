@@ -21,6 +21,7 @@ import type { AuditLog } from '../logging/audit-log.ts'
 import type { NodeLog } from '../logging/node-log.ts'
 import { chooseDiskLimit } from './disk-limit.ts'
 import { diskLimitBytes } from './disk-watch.ts'
+import type { StandbyLink } from './standby-link.ts'
 
 export interface NodeControlParts {
   /** As it was read at the start. */
@@ -29,6 +30,7 @@ export interface NodeControlParts {
   readonly config: Config
   readonly nodeLog: NodeLog
   readonly auditLog: AuditLog | undefined
+  readonly standby?: Pick<StandbyLink, 'status'> | undefined
 }
 
 /** A supervisor, or the node of a cluster. */
@@ -97,6 +99,7 @@ export class NodeControl {
   }
 
   private async run(request: NodeRequest): Promise<NodeAnswer> {
+    if (request.op === 'standby') return { standby: this.parts.standby?.status() }
     if (request.op === 'reload') return { reload: await this.reload() }
     if (request.op === 'reopenLogs') this.reopenLogs()
     else {

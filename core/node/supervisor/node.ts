@@ -39,6 +39,7 @@ import { arenaBytes, reserveArena } from './memory-plan.ts'
 import { NodeControl } from './node-control.ts'
 import { lookMs, QuietWatch } from './quiet-watch.ts'
 import { unmetRequirements } from './requirements.ts'
+import type { StandbyLink } from './standby-link.ts'
 import { awaitStartupDelay } from './startup-delay.ts'
 import { Supervisor } from './supervisor.ts'
 import type { RemoteShards } from './supervisor-options.ts'
@@ -81,6 +82,7 @@ export interface LeaderHost {
 export async function runNode(
   loaded: LoadedConfig,
   leader?: LeaderHost,
+  standby?: StandbyLink,
 ): Promise<RunningNode | undefined> {
   const { config: asked, warnings } = loaded
   // A cluster node has checked them at its start.
@@ -105,7 +107,7 @@ export async function runNode(
   if (leader === undefined) log.info(describeShardThreads(config))
   const trash = leader === undefined ? new Trash(scratchFolder(directory.path), log) : undefined
   void trash?.open()
-  const control = nodeLog && new NodeControl({ loaded, config, nodeLog, auditLog })
+  const control = nodeLog && new NodeControl({ loaded, config, nodeLog, auditLog, standby })
   const supervisor: Supervisor = new Supervisor({
     config,
     log,
@@ -119,7 +121,8 @@ export async function runNode(
       const toImport = await definitions
       // They can be large, and nobody needs them afterwards.
       definitions = undefined
-      return prepareForClients(toImport, config, supervisor, log, leader)
+      const problem = await standby?.start({ log, admin: (command) => supervisor.admin(command) })
+      return problem ?? prepareForClients(toImport, config, supervisor, log, leader)
     },
     onReady: () => {
       if (leader !== undefined) return leader.onReady(supervisor)

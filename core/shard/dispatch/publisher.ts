@@ -16,6 +16,7 @@ import type { Refusal } from '../../../shared/errors.ts'
 import { channelRefusal, ReplyCode } from '../../../shared/errors.ts'
 import { furtherKeysOf } from '../../../shared/message/further-keys.ts'
 import { NativePart, routingSize, topicToRoutingKey } from '../../../shared/message/native-part.ts'
+import { replacedParameter, replacedRefusal } from '../../../shared/standby.ts'
 import { ProtocolColumn } from '../../../shared/statistics/columns.ts'
 import {
   checkAccess,
@@ -644,10 +645,11 @@ export class Publisher {
     name: string,
     keys: readonly string[],
   ): Refusal | undefined {
-    const { users } = this.context.topology
+    const { users, globalParameters } = this.context.topology
     const { connection } = channel
     const { vhost } = connection
     this.dependsOnClient = false
+    if (globalParameters.has(replacedParameter)) return replacedRefusal
     const who = this.isPermitted ? { user: nodeUser, rights: undefined } : connection
     if (
       who.rights?.answers !== undefined &&

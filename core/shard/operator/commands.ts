@@ -54,6 +54,7 @@ import { findFullQueues, listDependants, ownersOf, tryRoute } from './routes/rou
 import { resetOffset, streamOffsets } from './stream-offsets.ts'
 import { peekStream } from './stream-peek.ts'
 import { deleteTrace, joinTraces, listTraces, readTrace, startTrace } from './trace-commands.ts'
+import { countUncopied } from './uncopied-messages.ts'
 
 export interface CommandContext extends JobContext {
   readonly taps: MessageTaps
@@ -199,6 +200,11 @@ const shardCommands: { readonly [K in CommandName]?: ShardCommand<K> } = {
     run: ({ state }, command, done) => done(findFullQueues(state, command)),
     join: (one, other) => ({ ids: [...one.ids, ...other.ids] }),
   },
+  countUncopied: {
+    shardsFor: allShards,
+    run: ({ state }, command, done) => done(countUncopied(state, command)),
+    join: (one, other) => ({ items: [...one.items, ...other.items] }),
+  },
   listDependants: onShard(() => registryShard, listDependants),
   startTrace: onTraces(startTrace, (one) => one),
   listTraces: onTraces(listTraces, (one) => one),
@@ -211,11 +217,16 @@ const shardCommands: { readonly [K in CommandName]?: ShardCommand<K> } = {
     | ClientCommandName
     | 'findFullQueues'
     | 'listDependants'
+    | 'countUncopied'
     | TraceCommandName]: ShardCommand<K>
 }
 
 function shardCommand<K extends CommandName>(name: K): ShardCommand<K> | undefined {
   return Object.hasOwn(shardCommands, name) ? shardCommands[name] : undefined
+}
+
+function allShards({ shards }: ShardState): number[] {
+  return Array.from({ length: shards }, (_, shard) => shard)
 }
 
 function whicheverDone<T extends { readonly done: number }>(one: T, other: T): T {
@@ -302,7 +313,7 @@ function onExchange<K extends DelayCommandName>(
   join: ShardCommand<K>['join'],
 ): ShardCommand<K> {
   return {
-    shardsFor: (state) => Array.from({ length: state.shards }, (_, shard) => shard),
+    shardsFor: allShards,
     run: ({ state }, command, done) => {
       const exchange = findExchange(state, command)
       if ('reason' in exchange) done({ error: exchange })
@@ -317,7 +328,7 @@ function onTraces<K extends TraceCommandName>(
   join: ShardCommand<K>['join'],
 ): ShardCommand<K> {
   return {
-    shardsFor: (state) => Array.from({ length: state.shards }, (_, shard) => shard),
+    shardsFor: allShards,
     run: ({ state, taps }, command, done) => {
       const vhost = state.topology.vhosts.get(command.vhost)
       done(

@@ -10,6 +10,7 @@ import { highWord, lowWord } from '../../../shared/bytes/words.ts'
 import type { Refusal } from '../../../shared/errors.ts'
 import { channelRefusal, resourceText } from '../../../shared/errors.ts'
 import { fieldOf, integerOf } from '../../../shared/message/value.ts'
+import { replacedParameter, replacedRefusal } from '../../../shared/standby.ts'
 import { ProtocolColumn } from '../../../shared/statistics/columns.ts'
 import { readCopyHead } from '../../../shared/stream/copy.ts'
 import { readId } from '../../../shared/stream/publishing-id.ts'
@@ -148,7 +149,9 @@ export class StreamClients {
     if (
       publisher.accessVersion !== state.topology.version &&
       // The rights of external users do not change with the topology.
-      (channel.connection.rights === undefined || publisher.accessVersion < 0) &&
+      (channel.connection.rights === undefined ||
+        publisher.accessVersion < 0 ||
+        state.topology.globalParameters.has(replacedParameter)) &&
       !this.mayPublish(channel, publisher)
     ) {
       channel.confirms.refuse(channel.confirms.push(0, 0))
@@ -313,6 +316,8 @@ export class StreamClients {
     if (channel === undefined) return state.refuse(end, request, closed('channel'))
     const found = this.findToOpen(channel.connection, op, 'write')
     if ('code' in found) return state.refuse(end, request, found)
+    if (state.topology.globalParameters.has(replacedParameter))
+      return state.refuse(end, request, replacedRefusal)
     state.counters.onProtocol('stream', ProtocolColumn.publishers, 1)
     channel.publisher = {
       stream: found,
@@ -373,9 +378,10 @@ export class StreamClients {
   private mayPublish(channel: ShardChannel, publisher: StreamPublisher): boolean {
     const { connection } = channel
     const { vhost } = connection
-    const { users, version } = this.state.topology
+    const { users, version, globalParameters } = this.state.topology
     const { name } = publisher.stream
-    if (checkAccess(users, connection, vhost.name, 'queue', name, 'write') === undefined) {
+    const refusal = checkAccess(users, connection, vhost.name, 'queue', name, 'write')
+    if (refusal === undefined && !globalParameters.has(replacedParameter)) {
       publisher.accessVersion = version
       return true
     }

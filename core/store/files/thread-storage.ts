@@ -1,5 +1,6 @@
 // Where the threads of a broker write: to the local disk, or on the leader of a cluster to the disks of all
 // nodes. The code for that (core/cluster/replica/) is loaded by its path, so a single node does not load it.
+// Nor does it load the tap for a standby at another site (core/standby/tap.ts), unless it has one.
 
 import { createRequire } from 'node:module'
 import { getEnvironmentData } from 'node:worker_threads'
@@ -8,6 +9,9 @@ import { nodeDisk } from './disk.ts'
 
 /** The key under which all threads of a leader inherit their ReplicationStart. */
 export const replicationKey = 'warren.replication'
+
+/** The same for a single node with a standby. The value has the path of the module that exports `openTappedStorage`. */
+export const tapKey = 'warren.tap'
 
 export interface ReplicationStart {
   /** Path of the module that exports `openReplicatedStorage`. */
@@ -50,6 +54,19 @@ export interface RowNews {
 export interface ThreadStorage {
   readonly disk: Disk
   readonly cluster?: ClusterStorage
+  readonly tap?: TableTap
+}
+
+export type TableName = 'metadata' | 'keyed'
+
+/** The rows of a table in the order of their keys, from the key `start` on. */
+export type RowsFrom = (table: TableName, start: Buffer | undefined) => ReturnType<AllRows>
+
+/** LMDB writes its files by itself, so a standby gets the rows. */
+interface TableTap {
+  /** To be called with the batches (see RowBatch) of each commit, before anybody is told of it. */
+  onRows(table: TableName, batches: readonly Uint8Array[]): void
+  serveTables(rowsFrom: RowsFrom): void
 }
 
 interface ClusterStorage {
@@ -95,6 +112,9 @@ export interface Survivors {
 
 export function openThreadStorage(): ThreadStorage {
   const start = getEnvironmentData(replicationKey) as ReplicationStart | undefined
-  if (start === undefined) return { disk: nodeDisk }
-  return createRequire(start.module)(start.module).openReplicatedStorage(start)
+  if (start !== undefined)
+    return createRequire(start.module)(start.module).openReplicatedStorage(start)
+  const tap = getEnvironmentData(tapKey) as { readonly module: string } | undefined
+  if (tap === undefined) return { disk: nodeDisk }
+  return createRequire(tap.module)(tap.module).openTappedStorage(tap)
 }

@@ -34,6 +34,8 @@ type Op<K extends KeyValueOp['op']> = Extract<KeyValueOp, { readonly op: K }>
 export class KeyValueStore {
   /** The table has all rows. */
   private isComplete = false
+  /** Gets the batches of each transaction that is stored. */
+  onCommit: ((batches: readonly Uint8Array[]) => void) | undefined
   private readonly folder: string
   private db: LmdbTable | undefined
   /** In a cluster, the rows are kept here, and the table is completed from them when it is first used. */
@@ -92,6 +94,7 @@ export class KeyValueStore {
     try {
       const result = inTransaction(this.opened(), work)
       this.withCopy(() => this.copy?.write(batches))
+      this.onCommit?.(batches)
       if (this.replicated !== undefined) this.unreplicated = this.unreplicated.concat(batches)
       return result
     } catch (error) {
@@ -155,6 +158,11 @@ export class KeyValueStore {
 
   scan(op: Op<'keyValueScan'>): KeyValueRows {
     return this.isBlank() ? { rows: [], next: null } : scanRows(this.opened(), op)
+  }
+
+  /** In the order of their keys. */
+  rowsFrom(start: Buffer | undefined): Iterable<Row> {
+    return this.isBlank() ? [] : this.opened().getRange(start && { start })
   }
 
   async close(): Promise<void> {

@@ -53,7 +53,7 @@ const {
   ownBell,
   nodeWords,
 } = workerData as MetadataStart
-const { cluster } = openThreadStorage()
+const { cluster, tap } = openThreadStorage()
 const dataDir = cluster?.scratch ?? ownFolder
 const bell = new Doorbell(bellMemory)
 /** Batches of metadata that were handed over and are not on disk yet. */
@@ -163,6 +163,10 @@ function answerProbes(own: Doorbell): void {
 
 function serve(opened: KeptMetadata): void {
   answerProbes(new Doorbell(ownBell))
+  if (tap !== undefined && opened instanceof Metadata) {
+    keyValues.onCommit = (batches) => tap.onRows('keyed', batches)
+    tap.serveTables((table, start) => (table === 'keyed' ? keyValues : opened).rowsFrom(start))
+  }
   let wasSlow = false
   const commit = (): void => {
     const start = performance.now()
@@ -254,7 +258,9 @@ function writeWaiting(opened: KeptMetadata): void {
   }
   const last = waiting.at(-1)
   if (last === undefined) return
-  opened.write(waiting.map(({ rows }) => rows))
+  const batches = waiting.map(({ rows }) => rows)
+  opened.write(batches)
+  tap?.onRows('metadata', batches)
   waiting = []
   tell({ report: 'durable', position: last.position })
   if (quiet === undefined) quiet = setTimeout(() => moveToTables(opened), quietMs)

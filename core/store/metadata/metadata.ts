@@ -12,6 +12,7 @@ import { fileBytesOf, openTable, requireRoom, writeTable } from './lmdb-table.ts
 import { MetadataJournal } from './metadata-journal.ts'
 import type { ChangeSink, Restoration } from './restoration.ts'
 import { restore } from './restoration.ts'
+import type { Row } from './row-batch.ts'
 import { applyBatches } from './row-batch.ts'
 
 /** The metadata can't be used. The text says which file is wrong and why. */
@@ -48,6 +49,12 @@ export class Metadata {
   /** Everything that is stored. Changes are handed to `sink`, if there is one. */
   load(sink?: ChangeSink): Restoration {
     return restore(applyBatches(this.db.getRange(), this.recent), sink)
+  }
+
+  /** In the order of their keys. */
+  *rowsFrom(start: Buffer | undefined): Generator<Row> {
+    for (const row of applyBatches(this.db.getRange(start && { start }), this.recent))
+      if (start === undefined || start.compare(row.key) <= 0) yield row
   }
 
   /** Writes batches (see RowBatch). All of them are on disk when it returns, or none after an error. */

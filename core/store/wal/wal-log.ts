@@ -459,6 +459,10 @@ export class WalLog implements Log, StreamAppender {
     return (log as WalQueue).alive.has(position)
   }
 
+  countAlive(log: QueueLog, from: number, to: number): number {
+    return (log as WalQueue).alive.countIn(from, to)
+  }
+
   nextAlive(log: QueueLog, from: number): number {
     return (log as WalQueue).alive.firstAlive(from)
   }

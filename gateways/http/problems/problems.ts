@@ -29,6 +29,7 @@ import { findOpenFiles } from './open-files.ts'
 import { findPausedQueues } from './paused-queues.ts'
 import type { Problem, ProblemKind, Severity } from './problem.ts'
 import { findRefusingLimits } from './refusing-limits.ts'
+import { findStandbyTrouble } from './standby.ts'
 import { findStuckConsumers } from './stuck-consumers.ts'
 import { findThrottledLogins } from './throttled-logins.ts'
 import { findUnconsumedQueues } from './unconsumed-queues.ts'
@@ -42,6 +43,7 @@ const kinds: readonly ProblemKind[] = [
   findLeaderlessGroups,
   findUnfitNodes,
   findShortGroups,
+  findStandbyTrouble,
   findFillingDisk,
   findExpiringCertificates,
   findExpiringRevocationLists,

@@ -3,6 +3,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { Config } from '../../../shared/config/schema.ts'
 import { filterGradually, mapGradually } from '../../../shared/gradual.ts'
+import { standbyMetrics } from '../../../shared/standby.ts'
 import { clientProtocols } from '../../../shared/statistics/client-protocols.ts'
 import { bodySizes, ProtocolColumn } from '../../../shared/statistics/columns.ts'
 import type { Latency } from '../../../shared/statistics/latency.ts'
@@ -20,6 +21,7 @@ import { askLinks } from '../link-status.ts'
 import { readMemoryParts } from '../node-memory.ts'
 import type { NodeStatus } from '../node-status.ts'
 import { problemsOf, severities } from '../problems/problems.ts'
+import { standbyOf } from '../standby.ts'
 import type { CounterValues } from '../statistics/message-stats.ts'
 import type { ClientMetric } from './client-metrics.ts'
 import {
@@ -225,6 +227,15 @@ export class Report {
     for (const severity of severities) {
       const count = problems.filter((problem) => problem.severity === severity).length
       this.text.sample(seriesOf({ severity }), count)
+    }
+  }
+
+  async writeStandby(): Promise<void> {
+    const standby = await standbyOf(this.api)
+    if (standby === undefined) return
+    for (const metric of standbyMetrics) {
+      this.begin(metric, '')
+      this.text.sample(noLabels, metric.read(standby))
     }
   }
 

@@ -103,6 +103,7 @@ async function reportFor(api: Api, endpoint: Endpoint, request: FastifyRequest):
     report.writeTraffic()
     report.writeLatencies()
     await report.writeProblems()
+    await report.writeStandby()
     await report.writeLinks()
     await report.writeLags(vhosts, undefined)
     if (endpoint === 'aggregated') report.writeSums()

@@ -3,6 +3,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { lastImportParameter } from '../../../shared/definitions/last-import.ts'
 import { migrationParameter } from '../../../shared/links/migration.ts'
+import { replacedParameter } from '../../../shared/standby.ts'
 import { clusterIdParameter } from '../../../shared/topology/cluster-id.ts'
 import { checkAccess, hasAccess } from '../access.ts'
 import type { Api } from '../api.ts'
@@ -17,7 +18,11 @@ import { inOrderOf } from '../lists/order.ts'
 const policymaker = { config: { access: 'policymaker' } } as const
 
 /** These name the vhosts and certificates of other tenants. */
-const readByAdministrators = ['mqtt_default_vhosts', 'mqtt_port_to_vhost_mapping']
+const readByAdministrators = [
+  'mqtt_default_vhosts',
+  'mqtt_port_to_vhost_mapping',
+  replacedParameter,
+]
 
 /** These affect all vhosts, in Warren or in a RabbitMQ that imports its definitions. */
 const writtenByAdministrators = [
@@ -57,6 +62,7 @@ export function addGlobalParameterRoutes(server: FastifyInstance, api: Api): voi
 
   server.put('/api/global-parameters/:name', policymaker, async (request, reply) => {
     const name = permittedName(request, writtenByAdministrators)
+    if (name === replacedParameter) throw badRequest(`the name ${name} is reserved`)
     const isNew = !all().has(name)
     const { value } = requireFields(bodyOf(request), ['value'])
     await api.command({ op: 'setGlobalParameter', name, value, ...expectationOf(request) })

@@ -23,6 +23,7 @@ import {
 import { memoryInBytes, memoryInPercent, memoryParts, readMemoryParts } from '../node-memory.ts'
 import { nodeName } from '../node-name.ts'
 import { readNodeStatus } from '../node-status.ts'
+import { standbyJson } from '../standby.ts'
 import { readSpans } from '../statistics/spans.ts'
 
 export function addOverviewRoutes(server: FastifyInstance, api: Api): void {
@@ -159,6 +160,7 @@ async function renderNode(api: Api, config: Config): Promise<Json> {
     db_dir: config.data_dir,
     log_files: api.host.node.logFiles ?? [],
     latency: api.statistics.latencies.ofNode(),
+    ...(await standbyJson(api)),
     ...renderAbilities(api, nodeName),
   }
 }

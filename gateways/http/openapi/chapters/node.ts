@@ -54,6 +54,10 @@ export const node: Chapter = {
       fd_total: orNull(integer),
       processors: integer,
       log_files: listOf(text),
+      standby: told(
+        fields({ connected: flag, lag_seconds: told(anything, 'null if no copy is known') }),
+        'only with `standby.listen`, and in a cluster only of the leader',
+      ),
       being_drained: flag,
       cluster_role: told(
         oneOf('leader', 'follower', 'down'),

@@ -36,7 +36,7 @@ function sendWhole(
   source: Replica,
   scratch: string,
   send: (part: SnapshotPart) => Promise<void>,
-): Promise<void> {
+): Promise<unknown> {
   return sendSnapshot(from, source, scratch, send, async () => [])
 }
 
@@ -45,7 +45,7 @@ function receive(
   folder: string,
   scratch = root,
   disk = fastDisk,
-): Promise<void> {
+): Promise<unknown> {
   const source = { receive: async () => parts.shift() as SnapshotPart, answer: vi.fn() }
   return receiveSnapshot(disk, folder, scratch, source, { onBegin: vi.fn(), onBytes: vi.fn() })
 }

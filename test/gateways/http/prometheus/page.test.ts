@@ -35,6 +35,7 @@ import {
   lagFamilies,
   streamErrorMetrics,
 } from '../../../../gateways/http/prometheus/stream-metrics.ts'
+import { standbyMetrics } from '../../../../shared/standby.ts'
 import { root } from '../../../support/source-tree.ts'
 
 const intro = `# Metrics for Prometheus
@@ -129,6 +130,9 @@ test('the page of metrics is up to date', async () => {
     '\n## A cluster\n',
     '\nEvery node reports all of these, as the leader of shard group 0 sees them. Those of nodes have the label `node`.\n',
     table([...clusterMetrics, ...memberMetrics], ''),
+    '\n## A standby at another site\n',
+    '\nBoth the [standby](../operate/standby.md) and its primary report these.\n',
+    table(standbyMetrics, ''),
     '\n## Memory, only in `/metrics/memory-breakdown`\n',
     table(memoryMetrics),
     '\n## What is declared, only in `/metrics/detailed`\n',

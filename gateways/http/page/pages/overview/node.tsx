@@ -5,12 +5,19 @@ import { may } from '../../api/access.ts'
 import { useLive } from '../../api/live.ts'
 import type { NodeStatus, Overview } from '../../api/types.ts'
 import { Meter } from '../../parts/meter.tsx'
-import { bytes, count, duration } from '../../parts/numbers.ts'
+import { bytes, count, duration, seconds } from '../../parts/numbers.ts'
 import { Facts, Section } from '../../parts/section.tsx'
+
+interface Standby {
+  readonly connected: boolean
+  readonly lag_seconds: number | null
+}
 
 export function NodeSection({ overview }: { readonly overview: Overview }): VNode {
   // Others may not see it.
-  const { data } = useLive<readonly NodeStatus[]>(may('monitoring') ? 'nodes' : undefined)
+  const { data } = useLive<readonly (NodeStatus & { readonly standby?: Standby })[]>(
+    may('monitoring') ? 'nodes' : undefined,
+  )
   const [node] = data ?? []
   const listeners = overview.listeners
     ?.filter((each) => each.node === (node?.name ?? overview.node))
@@ -42,6 +49,7 @@ export function NodeSection({ overview }: { readonly overview: Overview }): VNod
               `${bytes(node.disk_free)}; below ${bytes(node.disk_free_limit)}, publishers are blocked`,
           ],
           ['Name', node?.cluster_role && node.name],
+          ['Standby', node?.standby && standbyText(node.standby)],
           ['Runs for', node && duration(node.uptime)],
           [
             'Version',
@@ -52,4 +60,9 @@ export function NodeSection({ overview }: { readonly overview: Overview }): VNod
       />
     </Section>
   )
+}
+
+function standbyText({ connected, lag_seconds: lag }: Standby): string {
+  const state = connected ? 'connected' : 'not connected'
+  return `${state}, ${lag === null ? 'no complete copy is known' : `${seconds(lag)} behind`}`
 }
