@@ -78,7 +78,7 @@ export function memberJson(
     cluster_replicas_in_sync: member.inSync,
     cluster_leaving: member.isLeaving,
     cluster_favoured: member.isFavoured,
-    ...(role === 'leader' && {
+    ...(member.waiting && {
       cluster_waiting_nodes: member.waiting,
       cluster_resizing: member.resizing !== undefined,
       cluster_move: member.resizing && moveJson(member.resizing),

@@ -39,6 +39,7 @@ export function ringOf(
         diskLimit: 2e9,
         tags: zone === undefined ? [] : [['zone', zone]],
       } as Partial<ProcessFacts> as ProcessFacts,
+      ...(index === 0 && { waiting: [] }),
       ...changes[index],
     }
   })

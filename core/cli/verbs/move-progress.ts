@@ -1,4 +1,4 @@
-// Follows the moves of replicas after a join or a leave until they are done, and prints each step.
+// Follows the moves of replicas after a join or a leave until they are done, and prints how they go on.
 
 import type { Item } from '../client/api.ts'
 import { RefusedError } from '../client/api.ts'
@@ -11,11 +11,13 @@ import { groupsIn, moveAmong } from './cluster-status.ts'
 type Change = 'joins' | 'leaves' | 'leaves and answers'
 
 const lookMs = 100
+/** A move has many short steps, so what it waits for is printed at most so often. */
+const repeatMs = 10_000
 
 /** Moves may take hours. So without `--timeout`, only the time without an answer is limited. */
 export async function followMoves(call: Call, name: string, change: Change): Promise<void> {
   let since = performance.now()
-  let printed = ''
+  const print = progressPrinter(call)
   let isEmpty = false
   let unanswered = 0
   for (; ; await pause(lookMs)) {
@@ -27,13 +29,16 @@ export async function followMoves(call: Call, name: string, change: Change): Pro
       if (state === undefined) return
       isEmpty = groupsIn(node ?? {}, 'cluster_replicas').length === 0
       unanswered = 0
-      if (!call.has('timeout')) since = performance.now()
-      if (state !== printed && !call.quiet) process.stderr.write(`${state}\n`)
-      printed = state
+      print(state, moveAmong(nodes))
+      if (!call.has('timeout')) {
+        since = performance.now()
+        continue
+      }
     } catch (error) {
       // A request may fail in any way while the lead moves.
       if (!(error instanceof CliError)) throw error
       unanswered = error instanceof RefusedError ? 0 : unanswered + 1
+      // One request may also be cut off by a change of the leader.
       if (change === 'leaves and answers' && isEmpty && unanswered > 1) return
       state = error.message
     }
@@ -43,6 +48,19 @@ export async function followMoves(call: Call, name: string, change: Change): Pro
         exitCodes.failed,
       )
     }
+  }
+}
+
+/** It writes to stderr, so that a result in JSON stays alone. */
+function progressPrinter({ quiet }: Call): (state: string, move: Item | undefined) => void {
+  let last = { state: '', key: '', at: performance.now() }
+  return (state, move) => {
+    const key =
+      move?.['group'] === undefined ? last.key : [move['group'], move['from'], move['to']].join()
+    const isDue = state !== last.state && performance.now() - last.at >= repeatMs
+    if (quiet || (key === last.key && !isDue)) return
+    process.stderr.write(`${state}\n`)
+    last = { state, key, at: performance.now() }
   }
 }
 

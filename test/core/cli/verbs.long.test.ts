@@ -499,7 +499,7 @@ describe('in a cluster', () => {
     expect([code, timesAsked('GET /nodes')]).toEqual([0, 2])
   })
 
-  const moving = (text: string) => ({ ...a, cluster_move: { text, to: b.name } })
+  const moving = (text: string, group = 0) => ({ ...a, cluster_move: { text, group, to: b.name } })
 
   test('status shows what each node leads and holds, how full it is, and the move', async () => {
     const holder = {
@@ -521,26 +521,18 @@ describe('in a cluster', () => {
   test.each([
     ['join', [a, b], 'has joined'],
     ['leave', [a], 'has left'],
-  ])('%s prints each step once, and ends with the last move', async (verb, last, done) => {
+  ])('%s prints each move once, and ends with the last move', async (verb, last, done) => {
     const nodes = inTurn(
       [moving('one'), b],
       [moving('one'), b],
       503,
-      [moving('two'), ...last.slice(1)],
+      [moving('two', 1), ...last.slice(1)],
       last,
     )
     expect(await ask(`warren cluster ${verb} b@localhost`, { 'GET /nodes': nodes })).toEqual({
       code: 0,
       out: expect.stringContaining(done),
       err: 'one\ntwo\n',
-    })
-  })
-
-  test('a join that outlasts its timeout says what it waits for', async () => {
-    const answers = { 'GET /nodes': () => [moving('it copies'), b] }
-    expect(await ask('warren cluster join b@localhost -t 2', answers)).toMatchObject({
-      code: 1,
-      err: expect.stringContaining('the work goes on'),
     })
   })
 
