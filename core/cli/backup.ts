@@ -11,6 +11,7 @@ import type { LoadedConfig } from '../node/config/load.ts'
 import { chooseDiskLimit } from '../node/supervisor/disk-limit.ts'
 import { diskLimitBytes } from '../node/supervisor/disk-watch.ts'
 import { clusterFile } from '../store/files/layout.ts'
+import { printProgress, printResharded, readShardCount } from './reshard.ts'
 import { sizeText } from './verbs/overview.ts'
 
 export function runBackup(dir: string, loaded: LoadedConfig): Promise<void> {
@@ -39,16 +40,21 @@ export function runBackup(dir: string, loaded: LoadedConfig): Promise<void> {
   })
 }
 
-export function runRestore(dir: string, loaded: LoadedConfig): Promise<void> {
+export async function runRestore(dir: string, loaded: LoadedConfig, count?: string): Promise<void> {
+  const shards = count === undefined ? undefined : readShardCount(count)
+  if (count !== undefined && shards === undefined) return
+  const options = { ...printProgress(), shards }
   const { config } = loaded
   const dataDir = resolve(config.data_dir)
   return report('nothing was restored', async () => {
     const cluster = isClustered(config) ? await import('../cluster/node/commands.ts') : undefined
-    const manifest = await (cluster?.clusterCommands.restore(
+    const { manifest, resharded } = await (cluster?.clusterCommands.restore(
       resolve(dir),
       dataDir,
       cluster.clusterCommands.groupsOfNewCluster(loaded),
-    ) ?? restore(resolve(dir), dataDir))
+      options,
+    ) ?? restore(resolve(dir), dataDir, options))
+    if (resharded !== undefined) printResharded(resharded)
     const next = cluster
       ? 'start all nodes, the others with the same backup or with empty data directories'
       : 'the broker can be started'

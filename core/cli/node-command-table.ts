@@ -35,6 +35,7 @@ export type NodeCommandName =
   | 'config docs'
   | 'backup'
   | 'restore'
+  | 'reshard'
   | 'check-data'
 
 export interface NodeCommand extends Command {
@@ -146,7 +147,17 @@ The exit code is 1 if something is unsafe, and 0 if there is only advice.`,
     options: {
       ...configOptions,
       check: { about: 'only verify the checksums of the backup, and tell its point in time' },
+      shards: { value: 'number', about: 'spread the queues over so many shards' },
     },
+  },
+  {
+    name: 'reshard',
+    about: 'spread the queues of a stopped single node over another number of shards',
+    arguments: [{ name: 'shards', about: 'the new number, which may be higher or lower' }],
+    options: configOptions,
+    examples: ['reshard 8 --data-dir /var/lib/warren'],
+    notes:
+      'If it is interrupted, run it again. A cluster goes by a backup and warren restore --shards.',
   },
   {
     name: 'check-data',

@@ -31,6 +31,7 @@ interface ConfigOptions {
 /** The options of all commands, with their names in camel case. */
 interface Options extends ConfigOptions, TestServerOptions, Partial<SelfSignedOptions> {
   readonly check?: true
+  readonly shards?: string
   readonly ignore?: readonly string[]
   readonly nodes?: string
   readonly write?: string
@@ -48,6 +49,7 @@ const actions: Record<NodeCommandName, (options: Options, ...given: string[]) =>
     'config docs': docs,
     backup,
     restore,
+    reshard,
     'check-data': (_options, dir) => checkData(dir),
   }
 
@@ -70,7 +72,12 @@ async function restore(options: Options, dir: string): Promise<void> {
   const { runCheck, runRestore } = await import('./backup.ts')
   if (options.check) return runCheck(dir)
   const loaded = await load(options)
-  if (loaded !== undefined) await runRestore(dir, loaded)
+  if (loaded !== undefined) await runRestore(dir, loaded, options.shards)
+}
+
+async function reshard(options: Options, shards: string): Promise<void> {
+  const loaded = await load(options)
+  if (loaded !== undefined) await (await import('./reshard.ts')).runReshard(shards, loaded)
 }
 
 async function doctor(options: Options): Promise<void> {

@@ -2,10 +2,12 @@
 
 import { existsSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { settings } from '../../../shared/config/schema.ts'
 import { groupOfShard } from '../../../shared/placement.ts'
+import { warrenVersion } from '../../../shared/version.ts'
 import { checksumOf, TargetFolder } from '../../node/backup/files.ts'
-import type { Manifest } from '../../node/backup/manifest.ts'
-import { restore } from '../../node/backup/restore.ts'
+import type { Restored, RestoreOptions } from '../../node/backup/restore.ts'
+import { restore, shardsOfBackup } from '../../node/backup/restore.ts'
 import { nodeDisk, placeMark } from '../../store/files/disk.ts'
 import {
   journalFile,
@@ -29,20 +31,25 @@ export async function restoreIntoCluster(
   backup: string,
   dataDir: string,
   groups: number,
-): Promise<Manifest> {
+  options: RestoreOptions,
+): Promise<Restored> {
+  const shards = options.shards ?? evenShards(shardsOfBackup(backup), groups)
+  if (shards % groups !== 0)
+    throw new Error(`the shards must be a multiple of the ${groups} groups (cluster.leaders)`)
   const target = new TargetFolder(dataDir, 'stop all nodes, and move their data aside')
   const replica = replicaFolder(dataDir)
   const files = replicaFiles(replica)
   const replicas = Array.from({ length: groups }, (_, group) => replicaFolder(dataDir, group))
   try {
-    const manifest = await restore(backup, files)
-    moveShards(replicas)
+    const restored = await restore(backup, files, { ...options, shards })
+    moveShards(replicas, shards)
     const journal = new MetadataJournal(nodeDisk, journalFile(files))
     journal.close()
     await toRowFile(metadataFolder(files), journal.found)
     await toRowFile(keyValueFolder(files), [])
-    // All nodes that restore this backup get the same id and position.
-    const clusterId = checksumOf([Buffer.from(JSON.stringify(manifest))])
+    // Nodes with the same id and position count as replicas of each other, so all that decides the files goes into it.
+    const origin = [restored.manifest, shards, groups, warrenVersion]
+    const clusterId = checksumOf([Buffer.from(JSON.stringify(origin))])
     const id = { epoch: restoredEpoch, number: Number.parseInt(clusterId.slice(0, 12), 16) }
     const position: ReplicaPosition = { id, seen: [0, 0], ops: 0 }
     replaceFile(
@@ -55,22 +62,22 @@ export async function restoreIntoCluster(
       target.write(`${basename(each)}/checkpoint`, [Buffer.from(JSON.stringify(position))])
     }
     target.handOver()
-    return manifest
+    return restored
   } catch (error) {
     for (const each of replicas) nodeDisk.removeFolder(each)
     throw error
   }
 }
 
+/** The next number that gives all groups equally many shards. It must not depend on the machine. */
+function evenShards(shards: number, groups: number): number {
+  return Math.min(Math.ceil(shards / groups), Math.floor(settings.shards.max / groups)) * groups
+}
+
 /** Moves the files of each shard from the first replica to that of its group. */
-function moveShards(replicas: readonly string[]): void {
+function moveShards(replicas: readonly string[], shards: number): void {
   const folders = replicas.map(replicaFiles)
   const from = folders[0] as string
-  const shards = readClusterFacts(replicas[0] as string)?.shards ?? 1
-  if (shards < folders.length)
-    throw new Error(
-      `the backup is of a broker with shards = ${shards}, so cluster.leaders cannot be higher`,
-    )
   for (const folder of folders.slice(1)) {
     nodeDisk.makeFolder(folder)
     if (hasCleanStop(from)) placeMark(nodeDisk, join(folder, cleanStop))

@@ -160,7 +160,9 @@ function warnOfOtherMembers(
 
 function warnOfOtherShards({ config, lines }: LoadedConfig, shards: number, log: Log): void {
   if (!isSet(lines, 'shards') || shards === shardsOfNewCluster(config)) return
-  log.warn(`shards = ${config.shards} has no effect, since this cluster was formed with ${shards}`)
+  log.warn(
+    `shards = ${config.shards} has no effect, since this cluster was formed with ${shards}: \`warren restore --shards\` starts a cluster with another number from a backup`,
+  )
 }
 
 /** Throws if the data has another number of groups than the settings ask for. */

@@ -1,19 +1,12 @@
 // Reads and writes the files of a backup, piece by piece and with checksums.
 
 import { createHash } from 'node:crypto'
-import {
-  closeSync,
-  fdatasyncSync,
-  lchownSync,
-  openSync,
-  readdirSync,
-  rmSync,
-  statSync,
-} from 'node:fs'
+import { closeSync, fdatasyncSync, openSync, readdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { lockNames } from '../../store/files/directory-lock.ts'
 import { nodeDisk } from '../../store/files/disk.ts'
 import { requireRoom } from '../../store/files/free-space.ts'
+import { giveToOwnerOf } from '../../store/files/owner.ts'
 
 const pieceBytes = 1024 * 1024
 /** One large sync would hold up those of a broker on the same disk. */
@@ -84,14 +77,7 @@ export class TargetFolder {
 
   /** If root has written the files, gives them to the owner of the folder. */
   handOver(): void {
-    if (process.getuid?.() !== 0) return
-    const { gid, uid } = statSync(this.root)
-    for (const top of this.created) {
-      const below = statSync(top).isDirectory()
-        ? readdirSync(top, { recursive: true, encoding: 'utf8' })
-        : []
-      for (const path of [...below, '']) lchownSync(join(top, path), uid, gid)
-    }
+    for (const top of this.created) giveToOwnerOf(this.root, top)
   }
 
   /** Removes what was written. */

@@ -5,6 +5,8 @@ import { join } from 'node:path'
 import { lockDirectory, lockNames } from '../../store/files/directory-lock.ts'
 import { nodeDisk } from '../../store/files/disk.ts'
 import { readFacts } from '../../store/files/node-directory.ts'
+import type { Resharded, ReshardOptions } from '../../store/reshard/reshard.ts'
+import { reshardLocked } from '../../store/reshard/reshard.ts'
 import { checksumOf, readPieces, TargetFolder } from './files.ts'
 import type { ListedFile, Manifest } from './manifest.ts'
 import { dataFolder, readManifest } from './manifest.ts'
@@ -15,7 +17,21 @@ export function verifyBackup(backup: string): Manifest {
   return manifest
 }
 
-export async function restore(backup: string, dataDir: string): Promise<Manifest> {
+export interface RestoreOptions extends ReshardOptions {
+  /** The number of shards, if it is not to be that of the backup. */
+  readonly shards?: number | undefined
+}
+
+export interface Restored {
+  readonly manifest: Manifest
+  readonly resharded: Resharded | undefined
+}
+
+export async function restore(
+  backup: string,
+  dataDir: string,
+  options: RestoreOptions = {},
+): Promise<Restored> {
   const manifest = openBackup(backup)
   const target = new TargetFolder(
     dataDir,
@@ -29,7 +45,8 @@ export async function restore(backup: string, dataDir: string): Promise<Manifest
       readVerified(backup, file, (pieces) => target.write(file.path, pieces))
     }
     target.handOver()
-    return manifest
+    const { shards = shardsOfBackup(backup) } = options
+    return { manifest, resharded: await reshardLocked(dataDir, shards, options) }
   } catch (error) {
     target.discard()
     for (const name of lockNames) nodeDisk.remove(join(dataDir, name))
@@ -37,6 +54,13 @@ export async function restore(backup: string, dataDir: string): Promise<Manifest
   } finally {
     if (lock.kind === 'locked') lock.release()
   }
+}
+
+export function shardsOfBackup(backup: string): number {
+  readManifest(backup)
+  const facts = readFacts(join(backup, dataFolder))
+  if (facts === undefined) throw new Error(`the backup is damaged: ${backup} has no node.json`)
+  return facts.shards
 }
 
 /** No broker starts on a directory with metadata but without node.json, as an interrupted restore leaves it. */

@@ -23,6 +23,11 @@ export function scratchFolder(dataDir: string): string {
   return join(dataDir, 'scratch')
 }
 
+/** The new shards and tables, while `warren reshard` writes them. */
+export function reshardFolder(dataDir: string): string {
+  return join(dataDir, 'reshard')
+}
+
 /** All that is declared. */
 export function metadataFolder(dataDir: string): string {
   return join(dataDir, 'metadata')

@@ -6,6 +6,7 @@
 //   *-begun      say that a file or folder was there, so that its loss is noticed
 //   metadata/    the registry's tables
 //   shard-<n>/   messages of shard n
+//   reshard/     see core/store/reshard/reshard.ts
 //   scratch/     removed files whose space is not free yet
 
 import { randomInt } from 'node:crypto'
@@ -27,7 +28,7 @@ import { warrenVersion } from '../../../shared/version.ts'
 import type { HeldLock, ServeClients } from './directory-lock.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { isNoSpace, makeFolder, syncFolder } from './disk.ts'
-import { clusterFile, metadataFolder, replicaFolder } from './layout.ts'
+import { clusterFile, metadataFolder, replicaFolder, reshardFolder } from './layout.ts'
 
 /** Increased whenever older versions of Warren could not read what this one writes. */
 const format = 1
@@ -40,7 +41,7 @@ export class DataDirectoryError extends Error {
 /** The content of `node.json`. */
 export interface NodeFacts {
   readonly format: number
-  /** Number of shards. It can't change, because it decides on which shard a queue is stored. */
+  /** Number of shards. It decides where a queue is stored, so only `warren reshard` changes it. */
   readonly shards: number
   readonly version: string
   /**
@@ -84,11 +85,12 @@ export async function openDataDirectory(
     if (existing !== undefined && shardsFixed && existing.shards !== shards) {
       throw new DataDirectoryError(
         `data directory ${path} was made with shards = ${existing.shards} and its messages lie by ` +
-          `that number: leave the setting away, or use another data_dir for shards = ${shards}`,
+          `that number: leave the setting away, or run \`warren reshard ${shards}\` first`,
       )
     }
     const facts = existing ?? newFacts(shards)
     if (existing === undefined) writeFile(path, 'node.json', `${JSON.stringify(facts, null, 2)}\n`)
+    dropUnfinishedShards(path)
     const stoppedCleanly = takeCleanStop(path)
     return {
       path,
@@ -129,7 +131,14 @@ export function readFacts(path: string): NodeFacts | undefined {
     )
   }
   const facts = parseFacts(readFileSync(file, 'utf8'))
-  if (facts === undefined) throw new DataDirectoryError(`${file} is damaged`)
+  if (facts === undefined) {
+    const shards = unfinishedShards(path)
+    throw new DataDirectoryError(
+      shards === undefined
+        ? `${file} is damaged`
+        : `resharding of ${path} was interrupted: run \`warren reshard ${shards}\` again, which completes it`,
+    )
+  }
   if (facts.format > format) {
     throw new DataDirectoryError(
       `data directory ${path} has format ${facts.format}, written by Warren ${facts.version}; ` +
@@ -145,6 +154,21 @@ export function readFacts(path: string): NodeFacts | undefined {
       `${tables} is missing, and with it all that is declared (data_missing)`,
     )
   return facts
+}
+
+/** The new number of shards, if `warren reshard` has begun to replace the old ones and has not finished. */
+export function unfinishedShards(path: string): number | undefined {
+  const found = /"unfinishedShards": (\d+)/.exec(readFileSync(join(path, 'node.json'), 'utf8'))
+  return found === null ? undefined : Number(found[1])
+}
+
+/** What `warren reshard` has written before it was interrupted is out of date once a broker runs. */
+function dropUnfinishedShards(path: string): void {
+  try {
+    rmSync(reshardFolder(path), { force: true, recursive: true })
+  } catch {
+    // They may be root's. They only take space, until the next attempt removes them.
+  }
 }
 
 /** Whether the last shutdown was an orderly one. */

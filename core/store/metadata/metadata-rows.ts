@@ -49,6 +49,8 @@ export type MetadataRow =
    */
   | { readonly change: 'provisioned' }
 
+export type QueueRow = Extract<TopologyChange, { readonly change: 'queueDeclared' }>
+
 /** The first byte of a key. */
 const Kind = {
   node: 1,
@@ -90,7 +92,7 @@ export function collectRows(topology: Topology, change: TopologyChange, batch: R
     case 'exchangeDeleted':
       return removeExchange(vhostOf(topology, change.vhost).exchanges.get(change.name), batch)
     case 'queueDeclared':
-      if (isStored(change)) put(batch, key(Kind.queue, change.vhost, change.name), change)
+      if (isStored(change)) collectQueueRow(change, batch)
       return
     case 'queueAltered':
       return collectAlteredRow(topology, change, batch)
@@ -120,8 +122,11 @@ export function collectRows(topology: Topology, change: TopologyChange, batch: R
 function collectAlteredRow(topology: Topology, change: QueueAltered, batch: RowBatch): void {
   const queue = vhostOf(topology, change.vhost).queues.get(change.name)
   if (queue === undefined || !isStored(queue)) return
-  const row = { ...queueDeclared(queue), ...change, change: 'queueDeclared' } as const
-  put(batch, key(Kind.queue, change.vhost, change.name), row)
+  collectQueueRow({ ...queueDeclared(queue), ...change, change: 'queueDeclared' }, batch)
+}
+
+export function collectQueueRow(row: QueueRow, batch: RowBatch): void {
+  put(batch, key(Kind.queue, row.vhost, row.name), row)
 }
 
 /** The key of this row begins with that of the queue, so it is read after the queue. */

@@ -15,6 +15,7 @@ import { findDamagedPages } from '../metadata/lmdb-pages.ts'
 import { readJournal } from '../metadata/metadata-journal.ts'
 import type { StoredQueue } from '../metadata/restoration.ts'
 import { anyShard, restore } from '../metadata/restoration.ts'
+import type { Row } from '../metadata/row-batch.ts'
 import { applyBatches } from '../metadata/row-batch.ts'
 import { missingTableFiles } from '../metadata/table-marks.ts'
 
@@ -173,20 +174,25 @@ function readRecent(file: string, findings: Findings): readonly Uint8Array[] {
   }
 }
 
+/** Reads the rows of the metadata without changing its files. Undefined if there is none. */
+export function readMetadata(path: string, findings: Findings): Row[] | undefined {
+  const file = join(metadataFolder(path), 'data.mdb')
+  if (!existsSync(file)) return undefined
+  const rows: Row[] = []
+  const damagedPages = findDamagedPages(file, (key, value) => rows.push({ key, value }))
+  for (const text of damagedPages) findings.problem(`${file}: ${text}`)
+  return [...applyBatches(rows, readRecent(journalFile(path), findings))]
+}
+
 /** Checks the metadata and reports what it holds. Returns the durable queues by id. */
 function checkMetadata(path: string, findings: Findings): ReadonlyMap<number, StoredQueue> {
   const file = join(metadataFolder(path), 'data.mdb')
-  if (!existsSync(file)) {
+  const rows = readMetadata(path, findings)
+  if (rows === undefined) {
     findings.note('metadata: none')
     return new Map()
   }
-  const rows: { key: Uint8Array; value: Uint8Array }[] = []
-  const damagedPages = findDamagedPages(file, (key, value) => rows.push({ key, value }))
-  for (const text of damagedPages) findings.problem(`${file}: ${text}`)
-  const recent = readRecent(journalFile(path), findings)
-  const { changes, queues, inner, damaged, dangling, provisioned } = restore(
-    applyBatches(rows, recent),
-  )
+  const { changes, queues, inner, damaged, dangling, provisioned } = restore(rows)
   const count = (kind: string): number => changes.filter(({ change }) => change === kind).length
   findings.note(
     `metadata: ${count('vhostAdded')} vhosts, ${count('userSet')} users, ` +

@@ -111,10 +111,14 @@ export class ReplayQueue {
   }
 
   isAlive(position: number): boolean {
-    if (this.stored.has(position)) return true
-    if (this.end === this.head || position > (this.positions[this.end - 1] as number)) return false
+    return this.stored.has(position) || this.rowAt(position) >= 0
+  }
+
+  /** The row of a message that was read from the log and is not settled, or -1. */
+  rowAt(position: number): number {
+    if (this.end === this.head || position > (this.positions[this.end - 1] as number)) return -1
     const i = this.indexOf(position)
-    return i < this.end && this.positions[i] === position && (this.rows[i] as number) >= 0
+    return i < this.end && this.positions[i] === position ? (this.rows[i] as number) : -1
   }
 
   /** Adds a message that is not alive; its row is held for this queue. */

@@ -45,6 +45,8 @@ export class Replay {
   readonly segments: Set<string>
   /** The generations of which the log names a segment, also if that was dropped later. */
   readonly segmentGenerations: Set<number> = new Set()
+  /** The type of an op that was passed over, since this version does not know it. */
+  unknownOp: number | undefined
   /** The queues that a checkpoint names. */
   private readonly checkpointed: Set<number> = new Set()
   private readonly keeper: MessageKeeper
@@ -82,6 +84,7 @@ export class Replay {
       else if (type === Op.segmentDropped) this.segments.delete(segmentAt(words, w))
       else if (type === Op.delivered) this.noteDelivered(words, w)
       else if (type === Op.tracking) this.isTracked = words[w + 1] === 1
+      else if (type !== Op.feed) this.unknownOp = type
       w += head >>> 8
     }
   }

@@ -30,15 +30,34 @@ export function checkShard(
   findings: Findings,
 ): void {
   const disk = nodeDisk
+  const replay = new Replay(keepNothing, queues.keys())
+  const segments = replayShard(disk, folder, salt, replay, findings)
+  if (segments === undefined) return
+  for (const segment of segments) checkSegment(disk, folder, segment, salt, findings)
+  for (const [queue, messages] of replay.orphans) {
+    findings.note(`${basename(folder)}: ${messages} messages of queue ${queue}, which is gone`)
+  }
+  sayQueues(folder, queues, replay, findings)
+  checkStreams(disk, folder, queues, findings)
+  sayAside(disk, folder, findings)
+}
+
+/** Replays a shard without changing its files, and returns its whole segments. Undefined if it has no log. */
+export function replayShard(
+  disk: Disk,
+  folder: string,
+  salt: number,
+  replay: Replay,
+  findings: Findings,
+): readonly StoredSegment[] | undefined {
   if (!existsSync(walFolder(folder))) {
     if (hasBegun(disk, walFolder(folder))) findings.missing(`${basename(folder)}: its log is gone`)
     else findings.note(`${basename(folder)}: no messages`)
-    return
+    return undefined
   }
   const listing: SegmentListing = existsSync(segmentFolder(folder))
     ? listSegments(disk, segmentFolder(folder), salt)
     : { segments: [], broken: [], settled: [] }
-  const replay = new Replay(keepNothing, queues.keys())
   for (const { runs } of listing.segments) {
     for (const run of runs) replay.addStored(run)
   }
@@ -56,16 +75,10 @@ export function checkShard(
   for (const name of missingSegments(listing, replay)) {
     findings.missing(`${basename(folder)}: segment ${name} is missing`)
   }
-  for (const segment of listing.segments) checkSegment(disk, folder, segment, salt, findings)
   if (replay.incomplete > 0) {
     findings.problem(`${basename(folder)}: of ${replay.incomplete} messages a part is damaged`)
   }
-  for (const [queue, messages] of replay.orphans) {
-    findings.note(`${basename(folder)}: ${messages} messages of queue ${queue}, which is gone`)
-  }
-  sayQueues(folder, queues, replay, findings)
-  checkStreams(disk, folder, queues, findings)
-  sayAside(disk, folder, findings)
+  return listing.segments
 }
 
 /** Reports files that earlier starts have moved aside because they could not read them. */

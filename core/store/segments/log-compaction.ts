@@ -69,7 +69,7 @@ export class LogCompaction {
   private readonly folders: StoreFolders
   private readonly salt: number
   private readonly sources: readonly Source[]
-  private readonly dead: DeadPositions
+  private readonly dead: Pick<DeadPositions, 'isAlive'>
   /** Whether a message may be stored more than once. */
   private readonly mayCopy: boolean
   private readonly layout: SegmentLayout = new SegmentLayout()
@@ -101,7 +101,7 @@ export class LogCompaction {
     { disk, folders, salt }: CompactionPlace,
     generation: number,
     sources: readonly Source[],
-    dead: DeadPositions,
+    dead: Pick<DeadPositions, 'isAlive'>,
     mayCopy: boolean,
   ) {
     this.mayCopy = mayCopy
