@@ -113,6 +113,15 @@ export function holdersOf(host: HttpHost, queue: OnShard): Holder[] {
   }))
 }
 
+/** Whether a queue's group has no leader, and too few holders to get one. */
+export function isDown(host: HttpHost, queue: OnShard): boolean {
+  if (leaderOf(host, queue) !== undefined) return false
+  const holders = holdersAmong(host.members, groupOf(host, queue))
+  return (
+    holders.length > 0 && holders.filter(({ role }) => role !== 'down').length <= holders.length / 2
+  )
+}
+
 /** The fields of a queue that say where it is. RabbitMQ's classic queues have no members. */
 export function placeOf(
   host: HttpHost,

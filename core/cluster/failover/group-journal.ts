@@ -5,7 +5,9 @@ import type { BridgeMeta } from '../../../shared/bus/bridge-wire.ts'
 import type { ControlOp } from '../../../shared/bus/control.ts'
 import { unpack } from '../../../shared/bus/control.ts'
 import { Record } from '../../../shared/bus/wire.ts'
+import type { AbsenceParts } from './absent-shard.ts'
 import { ItemReader, ItemWriter } from './bridge-items.ts'
+import type { Detour } from './open-sessions.ts'
 import { ReplicaWait } from './replica-wait.ts'
 import type { JournalParts } from './shard-journal.ts'
 import { ShardJournal } from './shard-journal.ts'
@@ -13,7 +15,8 @@ import type { Succession } from './succession.ts'
 import { areClientIdsInDoubt } from './succession.ts'
 
 export interface GroupParts
-  extends Pick<JournalParts, 'toGateway' | 'close' | 'onLastConsumerEnded' | 'withLocalPlace'> {
+  extends AbsenceParts,
+    Pick<JournalParts, 'toGateway' | 'onLastConsumerEnded' | 'withLocalPlace'> {
   readonly shards: readonly number[]
   /** Whether a new leader waits for this gateway (see core/shard/requests/takeover.ts). */
   readonly isAwaited: boolean
@@ -34,6 +37,10 @@ export class GroupJournal {
   heldBytes = 0
   /** The leader is this node. */
   isLocal = false
+  /** It has had no leader for so long that the journal answers in its place, until the next `attach`. */
+  isAbsent = false
+  /** The way to its first shard for the messages of an absent one. */
+  readonly detour: Detour
   private readonly parts: GroupParts
   private readonly held: (() => void)[] = []
   /** What remains to be done with a new leader. Each step begins when all shards have answered the one before. */
@@ -52,14 +59,29 @@ export class GroupJournal {
       toLeader: this.toLeader,
       toGateway: parts.toGateway,
       withLocalPlace: parts.withLocalPlace,
+      isAbsent: parts.isAbsent,
+      findDetour: parts.findDetour,
       onLastConsumerEnded: parts.onLastConsumerEnded,
       replica: this.replica,
       isServing: () => this.isServing,
       localPath: (path) => this.localPath(path),
-      close: (connection, reason) =>
-        parts.close(connection, `the cluster has a new leader: ${reason}`),
+      close: (connection, reason) => {
+        const event = this.isAbsent ? 'a shard group is down' : 'the cluster has a new leader'
+        parts.close(connection, `${event}: ${reason}`)
+      },
     }
     for (const shard of parts.shards) this.shards.set(shard, new ShardJournal(shard, shardParts))
+    const shard = parts.shards[0] as number
+    this.detour = {
+      shard,
+      adopt: (op, confirmed) => {
+        const adopt = (): void => this.shards.get(shard)?.adopt(op, confirmed)
+        if (this.takesAtOnce) adopt()
+        else this.held.push(adopt)
+      },
+      publish: (record) => this.onGatewayRecord(shard, Record.publish, record),
+      request: (request, payload) => this.onGatewayRequest(shard, request, payload),
+    }
   }
 
   get isRestoring(): boolean {
@@ -69,6 +91,10 @@ export class GroupJournal {
   /** Whether what the gateway sends goes to the leader at once. */
   get isOpen(): boolean {
     return this.isServing && !this.isRestoring
+  }
+
+  private get takesAtOnce(): boolean {
+    return this.isOpen || this.isAbsent
   }
 
   get hasCheckedConnections(): boolean {
@@ -94,14 +120,23 @@ export class GroupJournal {
   // HOT: once per publish and acknowledgement
   onGatewayRecord(shard: number, type: number, record: Buffer): void {
     const journal = this.shards.get(shard)
-    if (this.isOpen) journal?.onGatewayRecord(type, record)
+    if (this.takesAtOnce) journal?.onGatewayRecord(type, record)
     else this.hold(record, () => journal?.onGatewayRecord(type, record))
   }
 
-  onGatewayRequest(shard: number, request: number, payload: Buffer): void {
+  onGatewayRequest(shard: number, request: number, payload: Uint8Array): void {
     const send = (): void => this.shards.get(shard)?.onGatewayRequest(request, payload)
-    if (this.isOpen || (!this.isServing && request === 0 && unblocksShard(payload))) send()
+    if (this.takesAtOnce || (!this.isServing && request === 0 && unblocksShard(payload))) send()
     else this.hold(payload, send)
+  }
+
+  /** To be called only while there is no link. */
+  beginAbsence(): void {
+    if (this.isAbsent) return
+    this.isAbsent = true
+    this.setAlarms(0)
+    for (const shard of this.shards.values()) shard.beginAbsence()
+    this.sendHeld()
   }
 
   /** The question is dropped if there is no leader. */
@@ -116,6 +151,8 @@ export class GroupJournal {
   attach(localPath: (path: string) => string, succession: Succession): ItemReader {
     const { shards, replica, parts } = this
     const isNew = this.isNew || !parts.isAwaited
+    if (this.isAbsent) this.toLeader.take()
+    this.isAbsent = false
     this.localPath = localPath
     this.isNew = false
     this.isServing = true
@@ -152,7 +189,10 @@ export class GroupJournal {
     if (stepsUnfinished < 3) this.checkedOn = this.succession
     const last = this.checkedOn
     const areIdsInDoubt = last !== undefined && areClientIdsInDoubt(last, next)
-    for (const shard of this.shards.values()) shard.closeIncomplete(areIdsInDoubt)
+    for (const shard of this.shards.values()) {
+      shard.forgetOwnRequests()
+      shard.closeIncomplete(areIdsInDoubt)
+    }
   }
 
   /**
@@ -200,7 +240,10 @@ export class GroupJournal {
       const step = this.steps.shift()
       for (const shard of this.shards.values()) step?.(shard)
     }
-    if (!this.isOpen) return
+    if (this.isOpen) this.sendHeld()
+  }
+
+  private sendHeld(): void {
     this.heldBytes = 0
     for (const send of this.held.splice(0)) send()
   }
@@ -219,7 +262,7 @@ export class GroupJournal {
     }
   }
 
-  private hold(bytes: Buffer, send: () => void): void {
+  private hold(bytes: Uint8Array, send: () => void): void {
     this.heldBytes += bytes.length + heldItemBytes
     this.held.push(send)
   }
@@ -231,7 +274,7 @@ export class GroupJournal {
 }
 
 /** A leader that hands over needs these to finish what it has begun, and they mean nothing to the next one. */
-function unblocksShard(payload: Buffer): boolean {
+function unblocksShard(payload: Uint8Array): boolean {
   const { op } = unpack<ControlOp>(payload)
   return op === 'permissionsAnswered' || op === 'subscriptionWritten'
 }

@@ -44,6 +44,17 @@ export interface OpenChannel {
   deliveryBase: number
   /** The shard has refused a publish, and ignores all that follow. */
   hasFailed: boolean
+  /** Where its messages go, since this shard was absent (see absent-shard.ts). */
+  detour: Detour | undefined
+}
+
+/** The journal of another shard. */
+export interface Detour {
+  readonly shard: number
+  /** The channel publishes there from now on, after so many confirms. */
+  adopt(op: OpOf<'openChannel'>, confirmed: number): void
+  publish(record: Buffer): void
+  request(request: number, payload: Uint8Array): void
 }
 
 export interface OpenConsumer {
@@ -306,6 +317,7 @@ export class OpenSessions {
       deliveries: new UnsettledDeliveries(),
       deliveryBase: 0,
       hasFailed: false,
+      detour: undefined,
     }
     connection.channels.add(channel)
     this.channels.set(op.channel, channel)

@@ -24,8 +24,10 @@ export class PeerJournal {
   private readonly inbox: PeerInbox = new PeerInbox(this.toShard, this.toPeer)
   private readonly outbox: PeerOutbox = new PeerOutbox(this.toShard, this.toPeer)
   private readonly isRegistry: boolean
+  private readonly peer: number
   private readonly isPeerRegistry: boolean
   private isAttached = false
+  private isAbsent = false
   /** The registry here has read all declarations from disk. Before, it must not say what there is. */
   private isComplete = false
   /** The peer's op `describeTopology`, until the registry here can answer it. */
@@ -37,6 +39,7 @@ export class PeerJournal {
   private isPeerHolding = false
 
   constructor(shard: number, peer: number) {
+    this.peer = peer
     this.isRegistry = shard === registryShard
     this.isPeerRegistry = peer === registryShard
     this.fromShard = new ItemReader({
@@ -66,6 +69,7 @@ export class PeerJournal {
   /** There is a new link, and the last one was detached. Returns the reader for what it brings. */
   attach(): ItemReader {
     this.isAttached = true
+    if (this.isAbsent) this.setAbsent(false)
     if (this.isLeaving) this.leave()
     if (this.isPeerRegistry) this.askForTopology()
     else if (!this.isRegistry) this.open()
@@ -94,6 +98,19 @@ export class PeerJournal {
     this.toPeer.take()
     this.inbox.forget()
     if (this.outbox.takeBack()) this.inbox.ask({ peer: 'outcomeUnknown' })
+  }
+
+  /** The peer's group has had no leader for so long that the journal answers in its place, until the next link. */
+  beginAbsence(): void {
+    if (!this.isAbsent) this.setAbsent(true)
+  }
+
+  /** The shard hears of it before the first refusal, and after the last. */
+  private setAbsent(isAbsent: boolean): void {
+    this.isAbsent = isAbsent
+    this.inbox.ask({ peer: 'absence', isAbsent })
+    if (isAbsent) this.outbox.beginAbsence(this.peer)
+    else this.outbox.endAbsence()
   }
 
   /** The leader of this shard is about to hand over. */

@@ -1,8 +1,9 @@
 // What a shard has sent to a shard of another leader, until it is answered (see peer-journal.ts).
 
-import { pack } from '../../../shared/bus/control.ts'
+import { pack, unpack } from '../../../shared/bus/control.ts'
 import { EntryFlag, Judged, Record } from '../../../shared/bus/wire.ts'
 import { channelRefusal } from '../../../shared/errors.ts'
+import { shardDown } from '../../../shared/queue-down.ts'
 import type { PeerOp, PeerReply } from '../../shard/state/shard-requests.ts'
 import type { ItemWriter } from './bridge-items.ts'
 import { recordOf, wordOf } from './bridge-items.ts'
@@ -42,6 +43,8 @@ export class PeerOutbox {
   private readonly toShard: ItemWriter
   private readonly toPeer: ItemWriter
   private isOpen = false
+  /** The number of the peer, while it is absent. */
+  private absentPeer: number | undefined
   /** Both lists are in the order of sending, which is that of the answers. */
   private readonly unanswered: Forward[] = []
   private held: Forward[] = []
@@ -61,6 +64,7 @@ export class PeerOutbox {
   // HOT: once per forwarded message
   /** Takes a record `forward` or `ask`. */
   send(type: number, record: Buffer): void {
+    if (this.absentPeer !== undefined) return this.answerInPlace(type, record)
     if (type === Record.ask) this.questions.set(wordOf(record, 1), record)
     else if (!this.isOpen) {
       this.held.push(record)
@@ -83,6 +87,13 @@ export class PeerOutbox {
   }
 
   ask(request: number, name: Request['name'], payload: Buffer): void {
+    if (this.absentPeer !== undefined)
+      return this.toShard.control(
+        0,
+        Record.reply,
+        request,
+        pack(replyOfAbsent(this.absentPeer, payload)),
+      )
     this.requests.set(request, { name, payload, isSent: this.isOpen, behind: this.held.length })
     if (this.isOpen) this.toPeer.control(0, Record.control, request, payload)
   }
@@ -151,6 +162,30 @@ export class PeerOutbox {
     this.answerForwards(0, 0)
   }
 
+  /** Answers all that waits, and all that comes before `endAbsence`. To be called after `takeBack`. */
+  beginAbsence(peer: number): void {
+    const [requests, questions] = [[...this.requests], [...this.questions.values()]]
+    this.absentPeer = peer
+    this.heldBytes = 0
+    this.requests.clear()
+    this.questions.clear()
+    this.firsts.clear()
+    for (const record of this.held.splice(0)) this.sendHeld(record)
+    for (const record of questions) if (record) this.send(Record.ask, record)
+    for (const [request, { name, payload }] of requests) this.ask(request, name, payload)
+  }
+
+  endAbsence(): void {
+    this.absentPeer = undefined
+  }
+
+  /** A message whose id cannot be looked up passes its exchange, since the queues behind that may well be there. */
+  private answerInPlace(type: number, record: Buffer): void {
+    const first = wordOf(record, 1)
+    if (type === Record.ask) this.toShard.record(0, recordOf(Record.judged, [first, Judged.passes]))
+    else if (first === 1) this.refuse()
+  }
+
   /** Sends nothing more over this link. Answers are still taken. */
   hold(): void {
     this.isOpen = false
@@ -189,6 +224,15 @@ export class PeerOutbox {
       toShard.record(0, recordOf(Record.forwarded, [run, isLost ? 1 : refused]))
     }
   }
+}
+
+/** Changes count as applied, since the next link begins with all that is declared. Of `storedIds`, `{}` says that it cannot tell. */
+function replyOfAbsent(peer: number, payload: Buffer): PeerReply {
+  const op = unpack<PeerOp>(payload)
+  if (op.peer === 'queueStats') return { isDown: true }
+  if (op.peer !== 'command') return {}
+  const isList = op.command.op === 'listConsumers' || op.command.op === 'queueConsumers'
+  return { reply: isList ? { items: [], next: undefined } : { error: shardDown(peer) } }
 }
 
 function isOnce(forward: Buffer): boolean {

@@ -36,12 +36,15 @@ export class SessionJournal {
   constructor(plan: JournalPlan, onReport: (report: ThreadReport) => void) {
     const { groups, toGateway } = this
     const onRegistry = () => groups.get(registryGroup)?.shards.get(registryShard)?.open
+    const groupOf = (shard: number) => groups.get(groupOfShard(shard, plan.groups))
     for (let group = plan.isBesideRegistry ? 1 : 0; group < plan.groups; group++) {
       const journal = new GroupJournal({
         shards: shardsOfGroup(group, plan.groups, plan.shards),
         isAwaited: plan.isBesideRegistry !== true,
         toGateway,
         close: (connection, reason) => this.close(connection, reason),
+        isAbsent: (shard) => groupOf(shard)?.isAbsent === true,
+        findDetour: () => groups.values().find(({ isAbsent }) => !isAbsent)?.detour,
         withLocalPlace: (op, vhost) => this.withLocalPlace(op, vhost, plan),
         onLastConsumerEnded: (connection, queue) =>
           onRegistry()?.forgetIfAutoDelete(connection, queue),
@@ -50,7 +53,6 @@ export class SessionJournal {
       })
       groups.set(group, journal)
     }
-    const groupOf = (shard: number) => groups.get(groupOfShard(shard, plan.groups))
     const onMeta = (meta: BridgeMeta): void => {
       if (meta.meta === 'report') onReport(meta.report)
       else if (meta.meta === 'askCounters') groups.get(meta.group)?.askLeader(meta)

@@ -2,7 +2,7 @@
 // the next leader to the same point: it opens again what was open, and repeats what was not answered.
 
 import { repeatAt } from '../../../shared/bus/bridge-wire.ts'
-import type { ControlOp, ShardEvent } from '../../../shared/bus/control.ts'
+import type { ControlOp, OpOf, ShardEvent } from '../../../shared/bus/control.ts'
 import { pack, unpack } from '../../../shared/bus/control.ts'
 import type { Replies } from '../../../shared/bus/replies.ts'
 import {
@@ -17,6 +17,8 @@ import { joinWords } from '../../../shared/bytes/words.ts'
 import type { Refusal } from '../../../shared/errors.ts'
 import { connectionRefusal, explanationOf } from '../../../shared/errors.ts'
 import { registryShard } from '../../../shared/placement.ts'
+import type { AbsenceParts } from './absent-shard.ts'
+import { AbsentShard } from './absent-shard.ts'
 import type { ItemWriter } from './bridge-items.ts'
 import { addToWord, recordOf, wordOf } from './bridge-items.ts'
 import type { OpenChannel, OpenConnection, OpenConsumer } from './open-sessions.ts'
@@ -30,12 +32,12 @@ import { nobody } from './unsettled-deliveries.ts'
 
 export type Declaration = Extract<ControlOp, { op: 'queueDeclare' }>
 
-export interface JournalParts extends Pick<StreamJournalParts, 'replica' | 'localPath'> {
+export interface JournalParts
+  extends AbsenceParts,
+    Pick<StreamJournalParts, 'replica' | 'localPath'> {
   readonly toLeader: ItemWriter
   readonly toGateway: ItemWriter
   readonly isServing: () => boolean
-  /** The connection cannot go on with the new leader. */
-  readonly close: (connection: number, reason: string) => void
   readonly onLastConsumerEnded: (connection: number, queue: string) => void
   /** Adds what the registry needs to put a new queue on this node. */
   readonly withLocalPlace: (op: Declaration, vhost: string) => Declaration
@@ -51,6 +53,7 @@ export class ShardJournal {
   private readonly shard: number
   private readonly parts: JournalParts
   private readonly streams: StreamJournal
+  private readonly absent: AbsentShard
   private readonly receipts: Receipts = new Receipts()
   private readonly authors: RowAuthors
   /** Requests of the gateway that have no answer yet, oldest first. */
@@ -77,6 +80,13 @@ export class ShardJournal {
       open: this.open,
       tellGateway: (event) => this.tellGateway(event),
       ask: (connection, op) => this.ask(connection, op),
+    })
+    this.absent = new AbsentShard(shard, {
+      ...parts,
+      open: this.open,
+      tellGateway: (event) => this.tellGateway(event),
+      reply: (request, payload) => this.onShardReply(request, payload),
+      say: (type, record) => this.onShardRecord(type, record),
     })
   }
 
@@ -112,12 +122,15 @@ export class ShardJournal {
     if (type === Record.publish) {
       const channel = this.useChannel(slot)
       if (channel === undefined || channel.hasFailed) return
+      if (channel.detour !== undefined || this.absent.isOn)
+        return this.absent.publish(channel, record)
       const flags = wordOf(record, 2)
       if ((flags & EntryFlag.transactional) !== 0) channel.uncommitted.push(unpooledCopy(record))
       else if ((flags & EntryFlag.confirm) !== 0) channel.unconfirmed.push(record)
     } else if (type === Record.streamPublish) {
       const channel = this.useChannel(slot)
       if (channel === undefined) return
+      if (this.absent.isOn) return this.absent.publish(channel, record)
       channel.unconfirmed.push(record)
     } else if (type === Record.settle) {
       const channel = this.open.channels.get(slot)
@@ -144,8 +157,11 @@ export class ShardJournal {
     return channel
   }
 
-  onGatewayRequest(request: number, payload: Buffer): void {
+  onGatewayRequest(request: number, payload: Uint8Array): void {
     const given = unpack<ControlOp>(payload)
+    if (this.absent.passesOn(request, given)) return
+    // A detour may have opened it already.
+    if (given.op === 'openChannel' && request === 0 && this.open.channels.has(given.channel)) return
     const op = this.resumable(given)
     this.openIfDeferred(this.open.connectionOf(op))
     this.open.onSent(op)
@@ -155,8 +171,30 @@ export class ShardJournal {
     if (op.op === 'openConnection') this.cutOffConnections.delete(op.connection)
     if ('connection' in op && this.cutOffConnections.has(op.connection) && isChange(op))
       return this.giveUp(request, op)
+    if (request !== 0 && this.absent.isOn) return this.absent.answer(request, op)
     const sent = this.withLocalPlace(this.withLeadersIds(op))
     this.send(request, sent, sent === given ? payload : undefined)
+  }
+
+  /** See Detour. */
+  adopt(op: OpOf<'openChannel'>, confirmed: number): void {
+    this.onGatewayRequest(0, pack(op))
+    const channel = this.useChannel(op.channel)
+    if (channel === undefined) return
+    channel.detour = undefined
+    channel.confirmedBase = (channel.confirmedBase + confirmed - channel.confirmed) | 0
+    channel.confirmed = confirmed
+  }
+
+  /** The group has become absent, so nothing may wait for the shard any longer. */
+  beginAbsence(): void {
+    this.closeIncomplete(false)
+    this.endPauses()
+    this.absent.begin()
+    for (const [request, op] of this.requests) {
+      if (this.absent.passesOn(request, op)) this.requests.delete(request)
+      else this.absent.answer(request, op)
+    }
   }
 
   /** Adds what makes the shard provide for a takeover. */
@@ -229,13 +267,16 @@ export class ShardJournal {
     else if (op?.op === 'consume') this.open.removeConsumer(op.consumer)
     const answer = (bytes: Uint8Array): void =>
       this.parts.toGateway.control(this.shard, Record.reply, request, bytes)
-    if (op === undefined || error !== undefined || !leadsToFiles(op)) answer(payload)
+    const down = this.absent.refusalFor(error)
+    if (down !== undefined) answer(pack({ error: down }))
+    else if (op === undefined || error !== undefined || !leadsToFiles(op)) answer(payload)
     else this.streams.holdReply(op, unpack(payload), (local) => answer(pack(local)))
   }
 
   onShardEvent(payload: Buffer): void {
     let event = unpack<ShardEvent>(payload)
     if (this.streams.takesEvent(event)) return
+    this.absent.notePlace(event)
     if (event.event === 'exclusiveQueueDeleted')
       return void this.open.connections.get(event.connection)?.exclusiveQueues.delete(event.queue)
     const channel = 'channel' in event ? this.open.channels.get(event.channel) : undefined
@@ -264,11 +305,14 @@ export class ShardJournal {
     this.open.removeConnection(connection)
   }
 
-  /** The first step with a new leader: connections are closed of which it is not known what the old one has done. */
-  closeIncomplete(areClientIdsInDoubt: boolean): void {
+  forgetOwnRequests(): void {
     this.ownRequests.clear()
     this.awaited.clear()
     this.answerTakers.clear()
+  }
+
+  /** The first step with a new leader: connections are closed of which it is not known what the old one has done. */
+  closeIncomplete(areClientIdsInDoubt: boolean): void {
     for (const [slot, connection] of this.open.connections) {
       const reason = whyIncomplete(connection)
       if (reason !== undefined) this.parts.close(slot, reason)
@@ -310,11 +354,9 @@ export class ShardJournal {
 
   /** The second step. The registry checks each connection again, and each shard the client ids that it has given. */
   restoreConnections(): void {
+    this.endPauses()
     for (const [slot, connection] of this.open.connections) {
-      const { op, isPaused, exclusiveQueues, clientId } = connection
-      if (isPaused)
-        this.tellGateway({ event: 'connectionPaused', connection: slot, isPaused: false })
-      connection.isPaused = false
+      const { op, exclusiveQueues, clientId } = connection
       connection.isDeferred = this.shard !== registryShard && clientId === undefined
       if (this.shard === registryShard) {
         // The registry knows the connection only once it has answered, which waits for declarations under way.
@@ -324,6 +366,14 @@ export class ShardJournal {
         this.send(0, op)
         this.takeBack(slot, clientId)
       }
+    }
+  }
+
+  private endPauses(): void {
+    for (const [slot, connection] of this.open.connections) {
+      if (connection.isPaused)
+        this.tellGateway({ event: 'connectionPaused', connection: slot, isPaused: false })
+      connection.isPaused = false
     }
   }
 

@@ -1,4 +1,5 @@
 // Decides whether a node takes clients. It pauses when it has been cut off for longer than a takeover may take.
+// It does not pause for a group that can be absent.
 
 import type { Log } from '../../../shared/log.ts'
 import { registryGroup } from '../../../shared/placement.ts'
@@ -6,6 +7,7 @@ import type { Membership } from '../rules/membership.ts'
 import type { ClientService } from './client-service.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { ConditionTimer } from './condition-timer.ts'
+import { GroupAbsence } from './group-absence.ts'
 import type { ShardGroup } from './shard-group.ts'
 
 export interface AdmissionParts {
@@ -20,26 +22,40 @@ export class Admission {
   hasServed = false
   private readonly parts: AdmissionParts
   private readonly membership: Membership
+  private readonly absences: readonly GroupAbsence[]
   private readonly leaderless: ConditionTimer = new ConditionTimer()
   private readonly shutOut: ConditionTimer = new ConditionTimer()
   private takesClients = false
 
   constructor(parts: AdmissionParts) {
     this.parts = parts
-    this.membership = (parts.groups[registryGroup] as ShardGroup).membership
+    const registry = parts.groups[registryGroup] as ShardGroup
+    this.membership = registry.membership
+    this.absences = parts.groups.map(
+      (group, number) => new GroupAbsence({ ...parts, number, group, registry }),
+    )
+  }
+
+  isAbsent(group: number): boolean {
+    return this.absences[group]?.isAbsent === true
   }
 
   update(now: number): void {
-    const { membership } = this
+    const { absences, membership } = this
     const { groups, plan } = this.parts
     // A leader that nobody can reach gives up after one timeout. The clients of this node should outlast that.
     const shutOutMs = this.shutOut.observe(this.unreachableLeader(now) !== undefined, now)
-    const claimants = groups.map((group) => group.claimant(now))
+    for (const absence of absences) absence.update(now)
     const isCutOff =
-      claimants.includes(undefined) || !membership.hasMajority(now) || shutOutMs > plan.timeoutMs
+      groups.some((group, number) => !group.claimant(now) && !absences[number]?.isMissed) ||
+      !membership.hasMajority(now) ||
+      shutOutMs > plan.timeoutMs
+    const isReady = groups.every(
+      (group, number) => group.claimant(now)?.serving || this.isAbsent(number),
+    )
     if (this.leaderless.observe(isCutOff, now) > membership.longestTimeoutMs(now))
       this.isPaused = true
-    else if (!isCutOff && claimants.every((claimant) => claimant?.serving)) this.isPaused = false
+    else if (!isCutOff && isReady) this.isPaused = false
     this.hasServed ||= !this.isPaused
   }
 

@@ -97,6 +97,7 @@ export class ClusterNode {
   readonly leaders: PeerLeaders = {
     connect: (group, name) => this.group(group).openUplink(name),
     position: (group) => this.group(group).held?.replication.position ?? feedStart,
+    isAbsent: (group) => this.admission.isAbsent(group),
     openPeer: (group, request) => this.group(group).openPeer(request),
     closeAfter: (group, epoch, link) => this.group(group).closeAfter(epoch, link),
   }

@@ -32,6 +32,8 @@ export interface Leaders {
   connect(group: number, name: string): Promise<Uplink>
   /** How much of the group's feed is in the replica of this node. */
   position(group: number): BlockId
+  /** Whether nothing is to wait for the group any longer (see GroupAbsence). */
+  isAbsent(group: number): boolean
 }
 
 export interface UplinkParts {
@@ -40,6 +42,8 @@ export interface UplinkParts {
   readonly socket: Socket
   readonly leaders: Leaders
   readonly groups: readonly number[]
+  /** How many there are in the cluster. It is needed if all of `groups` can be absent. */
+  readonly shards?: number
   /** Called when the first leader has said how many shards there are. */
   readonly createJournal: (shards: number) => SessionJournal
 }
@@ -52,7 +56,7 @@ export class GatewayUplinks {
   journal: SessionJournal | undefined
   private readonly parts: UplinkParts
   private readonly uplinks: Map<number, Uplink> = new Map()
-  private readonly timer: NodeJS.Timeout = setInterval(() => this.flush(), lookMs)
+  private readonly timer: NodeJS.Timeout = setInterval(() => this.look(), lookMs)
   private flushing: NodeJS.Immediate | undefined
   private stopping = false
 
@@ -97,12 +101,25 @@ export class GatewayUplinks {
       const uplink = uplinks.get(number)
       const queued = this.flushGroup(group, uplink)
       // A leader that hands over may still wait for an answer of the gateway.
-      isAnyTaking ||= group.isOpen || (uplink?.isServing() === false && uplink.socket.writable)
+      isAnyTaking ||=
+        group.isOpen || group.isAbsent || (uplink?.isServing() === false && uplink.socket.writable)
       isAnyFull ||= group.isOpen ? queued >= queuedBytesMax : group.heldBytes >= heldBytesMax
     }
     writeAll(parts.socket, journal.toGateway.take())
     if ((isAnyTaking && !isAnyFull) || (this.stopping && uplinks.size === 0)) parts.socket.resume()
     else parts.socket.pause()
+  }
+
+  private look(): void {
+    const { groups, leaders, shards, createJournal } = this.parts
+    for (const group of groups.filter((each) => leaders.isAbsent(each))) {
+      if (shards !== undefined) this.journal ??= createJournal(shards)
+      const uplink = this.uplinks.get(group)
+      // The link to a leader that is frozen would still be open.
+      if (uplink !== undefined) uplink.socket.destroy()
+      else this.journal?.groups.get(group)?.beginAbsence()
+    }
+    this.flush()
   }
 
   /** More is likely to follow a large chunk at once, and one write for all of it wakes the receiver only once. */

@@ -36,6 +36,7 @@ export interface OtherLeadersParts {
 }
 
 const retryMs = 20
+const lookMs = 50
 /** How long a leader that hands over waits for the others to have their answers. */
 const leaveMs = 500
 /** A takeover is over within this time, even if JetStream has to elect a leader. */
@@ -45,6 +46,7 @@ export class OtherLeaders {
   private readonly parts: OtherLeadersParts
   private readonly peers: PeerConnection[] = []
   private readonly timer: NodeJS.Timeout = setInterval(() => this.warnOfMissing(), warningMs)
+  private readonly absenceTimer: NodeJS.Timeout = setInterval(() => this.lookForAbsent(), lookMs)
   private isClosed = false
 
   constructor(parts: OtherLeadersParts) {
@@ -73,15 +75,15 @@ export class OtherLeaders {
 
   /** Connects a gateway of the broker with the other leaders, for as long as it runs. */
   addGateway(gateway: number, name: string): void {
-    const { groups, leaders, open } = this.parts
+    const { groups, leaders, open, shards } = this.parts
     const socket = open({ purpose: 'ownGateway', gateway })
     const uplinks = new GatewayUplinks({
       name,
       socket,
       leaders,
+      shards,
       groups: Array.from({ length: groups - 1 }, (_, index) => index + 1),
-      createJournal: (shards) =>
-        new SessionJournal({ shards, groups, isBesideRegistry: true }, () => {}),
+      createJournal: () => new SessionJournal({ shards, groups, isBesideRegistry: true }, () => {}),
     })
     socket.once('end', () => uplinks.close()).once('close', () => uplinks.close())
   }
@@ -95,7 +97,14 @@ export class OtherLeaders {
   close(): void {
     this.isClosed = true
     clearInterval(this.timer)
+    clearInterval(this.absenceTimer)
     for (const peer of this.peers) peer.drop()
+  }
+
+  private lookForAbsent(): void {
+    const { groups, leaders } = this.parts
+    for (const connection of this.peers)
+      if (leaders.isAbsent(groupOfShard(connection.peer, groups))) connection.beginAbsence()
   }
 
   private warnOfMissing(): void {

@@ -10,7 +10,7 @@ export class PeerConnection {
   readonly peer: number
   /** The latest epoch of the other leader. */
   epoch = 0
-  /** Infinity while there is a link. */
+  /** Infinity while there is a link, and while nothing waits for one. */
   downSince: number = performance.now()
   private readonly journal: PeerJournal
   private readonly local: Socket
@@ -52,6 +52,14 @@ export class PeerConnection {
     this.flush()
     await new Promise((resolve) => link.once('close', resolve))
     if (this.link === link) this.drop()
+  }
+
+  /** The link to a leader that is frozen would still be open. */
+  beginAbsence(): void {
+    this.drop()
+    this.downSince = Number.POSITIVE_INFINITY
+    this.journal.beginAbsence()
+    this.flush()
   }
 
   leave(): void {

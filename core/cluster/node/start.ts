@@ -214,6 +214,7 @@ function createMember(
     leaders: {
       connect: (group, name) => node.leaders.connect(group, name),
       position: (group) => node.leaders.position(group),
+      isAbsent: (group) => node.leaders.isAbsent(group),
     },
     onFatal: fail,
   })

@@ -36,6 +36,8 @@ export interface QueueStats {
   readonly consumers: number
   /** Why the queue is no longer as the mark of a deletion says. */
   readonly change?: Refusal | undefined
+  /** Its shard is absent from the cluster, so the counts are not known. */
+  readonly isDown?: boolean
 }
 
 export interface DeleteConditions {
@@ -58,6 +60,8 @@ export interface RegistrySettings {
   readonly permitTransientNonexclusiveQueues: boolean
   /** In a cluster, queues and exchanges are stored even if they are not durable. */
   readonly isClustered?: boolean
+  /** Whether a shard is in a group that has had no leader for long. */
+  readonly isAbsent?: (shard: number) => boolean
   /** Users who can log in only from this machine. */
   readonly loopbackUsers: ReadonlySet<string>
   /** Whether `default_pass` is set to another password than `guest`. */

@@ -7,6 +7,7 @@ import { nodeLimit } from '../../../shared/limit-names.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import { fieldOf, fieldTypeName, textOf } from '../../../shared/message/value.ts'
 import { wrongArgument } from '../../../shared/message/wrong-value.ts'
+import { queueDown } from '../../../shared/queue-down.ts'
 import type { QueueTypeName } from '../../../shared/queue-settings.ts'
 import { stripLineBreaks } from '../../../shared/topology/line-breaks.ts'
 import { checkAccess, checkAnyAccess, nodeUser } from '../../../shared/topology/permissions.ts'
@@ -123,6 +124,8 @@ export function deleteQueue(
   if (queue.type === 'quorum' && (op.ifUnused || op.ifEmpty)) {
     return refused(conditionalDelete(resource, op.ifUnused ? 'if-unused' : 'if-empty'))
   }
+  if (stats.isDown && (op.ifUnused || op.ifEmpty || op.ifMarked))
+    return refused(queueDown(name, vhost.name))
   if (stats.change !== undefined) return refused(stats.change)
   if (op.ifUnused && stats.consumers > 0) return refused(preconditionFailed(`${resource} in use`))
   if (op.ifEmpty && stats.messages > 0) return refused(preconditionFailed(`${resource} not empty`))
@@ -158,7 +161,7 @@ export function deleteEndedQueue(
   stats: QueueStats | undefined,
 ): Decision {
   const queue = context.topology.queuesById.get(queueId)
-  if (queue === undefined || (stats?.consumers ?? 0) > 0) return unchanged()
+  if (queue === undefined || stats?.isDown || (stats?.consumers ?? 0) > 0) return unchanged()
   if (ifEmpty && (stats?.messages ?? 0) > 0) return unchanged()
   if (ifUnused === true && stats === undefined)
     return { kind: 'needsQueueStats', queue, conditions: { ifEmpty, ifUnused } }
@@ -180,6 +183,7 @@ function declareOk(
   stats: QueueStats | undefined,
 ): Decision<Replies['queueDeclare']> {
   if (stats === undefined) return { kind: 'needsQueueStats', queue }
+  if (stats.isDown) return refused(queueDown(queue.name, queue.vhost.name))
   const { consumers, delayed = 0, messages } = stats
   return answered({ queue: queue.name, messages: messages - delayed, consumers })
 }
@@ -261,6 +265,8 @@ function createQueue(
     checkFlags(context, vhost, name, type, op) ??
     checkNameBudget(context.settings, vhost, 'queue', name)
   if (refusal !== undefined) return refused(refusal)
+  const shard = locateQueue(context.settings, { vhost, name, type, op, actor })
+  if (context.settings.isAbsent?.(shard)) return refused(queueDown(name, vhost.name))
   const durable = op.durable && !op.exclusive
   const change: TopologyChange = {
     change: 'queueDeclared',
@@ -272,7 +278,7 @@ function createQueue(
     autoDelete: op.autoDelete,
     owner: op.exclusive ? actor.owner : undefined,
     arguments: withType(op.arguments, type),
-    shard: locateQueue(context.settings, { vhost, name, type, op, actor }),
+    shard,
     ...declarerFor(context, durable, actor.owner),
     ...(actor.user !== nodeUser && { creator: actor.user }),
   }

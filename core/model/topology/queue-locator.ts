@@ -18,7 +18,19 @@ export interface NewQueue {
 /** These names give the shard that the session needs, whoever declares the queue (gateways/mqtt/mapping/topic.ts). */
 const mqttQueueForQos2 = /^mqtt-subscription-.*(qos2|given)(-\d+)?$/s
 
+/** The shard is absent only if the queue can be on no other. */
 export function locateQueue(settings: RegistrySettings, queue: NewQueue): number {
+  const { isAbsent, shards } = settings
+  const { vhost, name, type } = queue
+  const usual = usualShard(settings, queue)
+  if (isAbsent?.(usual) !== true || type === 'stream' || mqttQueueForQos2.test(name)) return usual
+  const present = Array.from({ length: shards }, (_, shard) => shard).filter(
+    (each) => !isAbsent(each),
+  )
+  return present[placeQueue(vhost.name, name, present.length)] as number
+}
+
+function usualShard(settings: RegistrySettings, queue: NewQueue): number {
   const { vhost, name, op } = queue
   const { localShards = [] } = op
   const byName = placeQueue(vhost.name, name, settings.shards)

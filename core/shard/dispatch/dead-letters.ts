@@ -27,7 +27,7 @@ import type { ShardState } from '../state/shard-state.ts'
 import { CountedAnswers } from './counted-answers.ts'
 import { DeathCycles } from './death-cycles.ts'
 import { DeathList, HeldDeaths } from './death-list.ts'
-import { destinationsOf, historiesIn, needsParts, without } from './destinations.ts'
+import { destinationsOf, historiesIn, leadsToAbsent, needsParts, without } from './destinations.ts'
 import {
   bodyBytesPerStep,
   headerBytesPerStep,
@@ -142,7 +142,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
 
   /** Sends messages that have died. Returns whether any was handled. */
   turn(): boolean {
-    const { version } = this.state.topology
+    const { version } = this.state.copyLimit
     if (this.undelivered.length > 0 && this.due.length === 0 && this.retriedVersion !== version)
       this.takeDue(Number.POSITIVE_INFINITY)
     this.stepsLeft = stepsPerTurn
@@ -198,6 +198,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
     // A history is no place for a message that must not get lost.
     if (open !== undefined && to.isOpen && historiesIn(this.state, to) === to)
       return this.fail(death, open, 'noRoute')
+    if (death.redirect === undefined && leadsToAbsent(to)) return this.holdBack(death)
     if (this.state.copyLimit.holdsBackDeadLetter(death.record, death.row, to))
       return this.holdBack(death)
     this.cycles.noteCircle(this.entry.deaths, death.queue.id)
@@ -317,7 +318,13 @@ export class DeadLetters implements DeathSink, TimerOwner {
   ): CountedAnswers | undefined {
     if (open === undefined && to.remote.length === 0 && !to.logsAll && !needsParts(to))
       return undefined
-    const onAll = ({ refused }: CountedAnswers): void => this.onAnswered(death, open, refused)
+    const absences = absencesIn(to)
+    const onAll = ({ refused }: CountedAnswers): void => {
+      // Whatever its strategy, a dead letter is not dropped because a shard has gone while it was on its way.
+      if (refused && death.onEnd === undefined && absencesIn(to) > absences)
+        this.keep(open ?? newOpenDeath(death))
+      else this.onAnswered(death, open, refused)
+    }
     return new CountedAnswers(onAll, to, open?.reached)
   }
 
@@ -365,9 +372,9 @@ export class DeadLetters implements DeathSink, TimerOwner {
 
   private keep(open: OpenDeath): void {
     const waitMs = backoffMs(retryMs, open.tries++, retryMsMax)
-    const { clock, topology } = this.state
+    const { clock, copyLimit } = this.state
     open.dueAt = clock.now + waitMs
-    if (this.undelivered.push(open) === 1) this.retriedVersion = topology.version
+    if (this.undelivered.push(open) === 1) this.retriedVersion = copyLimit.version
     if (open.dueAt < this.timerAt) this.setTimer(open.dueAt)
   }
 
@@ -429,6 +436,10 @@ function isKept(death: Death): boolean {
 
 function isNowhere({ local, remote }: Destinations): boolean {
   return local.length === 0 && remote.length === 0
+}
+
+function absencesIn({ remote }: Destinations): number {
+  return remote.reduce((sum, { peer }) => sum + peer.absences, 0)
 }
 
 function hasRefused({ refused }: MessageTarget): boolean {

@@ -7,7 +7,7 @@
 // A message that an operator has sent before its time is not given up by that: it waits until its time again.
 
 import { EntryFlag, entryWords, extentsMax, extentWords } from '../../../shared/bus/wire.ts'
-import type { ExchangeRecord } from '../../../shared/topology/records.ts'
+import type { ExchangeRecord, QueueRecord } from '../../../shared/topology/records.ts'
 import { isStored } from '../../../shared/topology/records.ts'
 import type { DelayedMessages } from '../../model/delay/delayed-messages.ts'
 import { deadLettersRefused } from '../../model/queue/death.ts'
@@ -15,7 +15,7 @@ import type { Destinations } from '../state/destinations.ts'
 import { idsOf, newDestinations } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { Origin } from './deduplicated-message.ts'
-import { addDelaying } from './destinations.ts'
+import { addDelaying, leadsToAbsent } from './destinations.ts'
 import { bodyBytesPerStep, stepsPerCopy } from './fan-out-scheduler.ts'
 import type { SplittingDispatcher } from './splitting-dispatcher.ts'
 
@@ -31,8 +31,8 @@ export class Release implements Origin {
   readonly position: number
   /** The time that the message had, if an operator has sent it before that. */
   readonly earlyDue: number | undefined
-  /** Undefined if the message cannot be kept, since it is due and not on disk. */
-  readonly reached: Set<number> | undefined
+  /** Undefined if the message cannot be kept, since it is due and not on disk, and all its shards are there. */
+  reached: Set<number> | undefined
   to: Destinations | undefined = undefined
   /** A deduplicating exchange on its route has dropped it. */
   isDuplicate: boolean = false
@@ -53,6 +53,7 @@ export class Release implements Origin {
 
   onRouted(to: Destinations, steps: number, isDuplicate = false): void {
     this.to = to
+    if (leadsToAbsent(to)) this.reached ??= new Set()
     this.isDuplicate = isDuplicate
     this.steps += steps + to.local.length * stepsPerCopy
   }
@@ -102,6 +103,8 @@ export class DelayedRefusals {
     const { exchange, messages, position, reached, row, steps, to } = release
     if (release.earlyDue !== undefined) return this.addEarly(release, release.earlyDue)
     this.state.counters.onRefusedWhenDue(exchange.id)
+    if (reached === undefined && to !== undefined && leadsToAbsent(to))
+      return messages.postpone(row, position, steps)
     if (reached === undefined || to === undefined) {
       if (to === undefined || !this.passOnRefused(idsOf(to))) this.drop(release, 'dropped')
       return messages.end(row, position)
@@ -123,8 +126,8 @@ export class DelayedRefusals {
     const refusers = (to === undefined ? [] : idsOf(to))
       .filter((id) => reached?.has(id) !== true)
       .flatMap((id) => this.state.topology.queuesById.get(id) ?? [])
-    const kept = refusers.filter(({ settings }) => !deadLettersRefused(settings))
-    const passed = refusers.filter(({ settings }) => deadLettersRefused(settings))
+    const kept = refusers.filter((queue) => !this.passesOn(queue))
+    const passed = refusers.filter((queue) => this.passesOn(queue))
     const taken = reached?.size ?? 0
     if (taken + passed.length === 0) messages.putBack(row, position, due)
     else if (kept.length === 0) messages.end(row, position)
@@ -170,10 +173,14 @@ export class DelayedRefusals {
     return steps
   }
 
-  /** A queue with `reject-publish-dlx` has dead-lettered the message, and would do so at each attempt. */
   private isAwaited(id: number): boolean {
     const queue = this.state.topology.queuesById.get(id)
-    return queue !== undefined && isStored(queue) && !deadLettersRefused(queue.settings)
+    return queue !== undefined && isStored(queue) && !this.passesOn(queue)
+  }
+
+  /** A queue with `reject-publish-dlx` has dead-lettered the message, and would do so at each attempt. */
+  private passesOn({ settings, shard }: QueueRecord): boolean {
+    return deadLettersRefused(settings) && this.state.peers[shard]?.isAbsent !== true
   }
 
   /** Whether those of the queues that can be full dead-letter what they refuse. */

@@ -154,6 +154,10 @@ export function partsByAnswer(
   return [...partsOf(without(to, (id) => alone.has(id))), ...alone.values()]
 }
 
+export function leadsToAbsent({ remote }: Destinations): boolean {
+  return remote.some(({ peer }) => peer.isAbsent)
+}
+
 /** The durable targets on this shard. */
 export function durableHere(to: Destinations): Destinations {
   return withLocal(

@@ -380,6 +380,11 @@ export class RequestHandler {
       case 'outcomeUnknown':
         closeQos2Publishers(this.state)
         return answer({})
+      case 'absence':
+        peer.isAbsent = op.isAbsent
+        if (op.isAbsent) peer.absences++
+        else this.state.copyLimit.relieve()
+        return answer({})
       case 'queueStats':
         return tellStats(this.state, this.takeover, op.queue, op.seal, answer)
       case 'queueConsumed':
@@ -468,7 +473,8 @@ export class RequestHandler {
 
   private createDeclarations(settings: RegistrySettings, metadata: MetadataStore): Declarations {
     const topology = new Topology(noBindingTables)
-    return new Declarations(new Registry(topology, settings), topology, {
+    const isAbsent = (shard: number): boolean => this.state.peers[shard]?.isAbsent === true
+    return new Declarations(new Registry(topology, { ...settings, isAbsent }), topology, {
       state: this.state,
       peers: this.peers,
       metadata,

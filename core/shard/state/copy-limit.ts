@@ -82,6 +82,11 @@ export class CopyLimit implements TimerOwner {
     return this.context.topology.version + this.reliefs
   }
 
+  /** Something else has ended for which messages were held back. */
+  relieve(): void {
+    this.reliefs++
+  }
+
   /** The shard calls this at the beginning of each turn. */
   look(): void {
     const { clock, nodeWords, timers } = this.context

@@ -29,6 +29,9 @@ export class PeerLink {
   readonly arrivalReceipt: Receipt
   /** The bodies of dead letters that the peer has not copied yet. */
   readonly deadLetterBytes: BytesAhead = new BytesAhead()
+  /** See the op `absence`. The count goes up when one begins. */
+  isAbsent = false
+  absences = 0
   private readonly lastReference: Float64Array
   /** Senders of the messages that were forwarded to the peer, in the order in which it answers. */
   private readonly listeners: AnswerListener[]

@@ -15,7 +15,7 @@ const rememberedMax = 10_000
 
 /** Whether the shard sets the seal if the queue has these counts. */
 export function isGranted({ ifEmpty, ifUnused }: QueueSeal, stats: QueueStats): boolean {
-  if (stats.change !== undefined) return false
+  if (stats.change !== undefined || stats.isDown) return false
   return !(ifEmpty && stats.messages > 0) && !(ifUnused && stats.consumers > 0)
 }
 

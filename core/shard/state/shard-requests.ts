@@ -68,6 +68,8 @@ export type PeerOp =
   | { readonly peer: 'queueSorted'; readonly queueId: number; readonly revision: number }
   /** Messages that must not arrive twice were lost with a link to another node, and are refused next. */
   | { readonly peer: 'outcomeUnknown' }
+  /** From the journal that stands for the peer: its group is absent, so all messages for it are refused. Or no longer. */
+  | { readonly peer: 'absence'; readonly isAbsent: boolean }
 
 export interface QueueUnused {
   readonly peer: 'queueUnused'

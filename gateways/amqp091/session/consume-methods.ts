@@ -24,6 +24,7 @@ import { writeGetOk } from './delivery.ts'
 export function consume(
   channel: Channel,
   method: MethodOf<'basic.consume'>,
+  isRedirected = false,
 ): PeerError | undefined {
   const { client, consumers } = channel
   const queue = method.queue === '' ? channel.lastQueue : method.queue
@@ -33,7 +34,8 @@ export function consume(
   if (refusal !== undefined) return refusal
   const tag = method.consumerTag === '' ? serverTag() : method.consumerTag
   const { bus } = client
-  const shard = isForReplies ? channel.bus.slot % bus.port.shardCount : bus.shardOf(queue)
+  const shard =
+    isForReplies && !isRedirected ? channel.bus.slot % bus.port.shardCount : bus.shardOf(queue)
   const consumer = new Consumer(client, channel, tag, shard, isForReplies)
   consumers.set(tag, consumer)
   const canBeCancelled =
@@ -53,7 +55,7 @@ export function consume(
   channel.request(shard, op, (reply) => {
     if (reply.error !== undefined) {
       channel.removeConsumer(consumer)
-      const error = reply.error.isElsewhere ? consume(channel, method) : reply.error
+      const error = reply.error.isElsewhere ? consume(channel, method, true) : reply.error
       if (error !== undefined) failMethod(channel, 'basic.consume', error)
       return
     }

@@ -163,12 +163,18 @@ const noBrowsing = amqpError(
   'Browsing not supported: only streams have the distribution mode copy',
 )
 
-function addConsumer(session: SessionState, frame: Attach, requested: RequestedSource): void {
+function addConsumer(
+  session: SessionState,
+  frame: Attach,
+  requested: RequestedSource,
+  isRedirected = false,
+): void {
   const { client } = session
   const isReplyQueue = requested.queue === replyToName
-  const shard = isReplyQueue
-    ? session.busChannel.slot % client.bus.port.shardCount
-    : client.bus.shardOf(requested.queue)
+  const shard =
+    isReplyQueue && !isRedirected
+      ? session.busChannel.slot % client.bus.port.shardCount
+      : client.bus.shardOf(requested.queue)
   const asked = Number(frame.maxMessageSize ?? 0)
   const settled = frame.sndSettleMode === SndSettleMode.settled
   const link = new OutgoingLink(session, {
@@ -202,7 +208,7 @@ function addConsumer(session: SessionState, frame: Attach, requested: RequestedS
       return
     }
     link.free()
-    if (reply.error.isElsewhere) addConsumer(session, frame, requested)
+    if (reply.error.isElsewhere) addConsumer(session, frame, requested, true)
     else if (reply.error.reason === 'access') session.fail(fromRefusal(reply.error))
     else refuseAttach(session, frame, fromRefusal(reply.error))
   })

@@ -11,7 +11,7 @@ import { argumentsOf, tableToJson } from '../arguments.ts'
 import { bindingsTo, inBindingOrder, listOfBindings } from '../bindings/binding-list.ts'
 import { booleanOf, requireFields, shortTextOf, textOf } from '../body-fields.ts'
 import { consumerDetails } from '../clients/consumers.ts'
-import { holdersOf, placeOf } from '../groups.ts'
+import { holdersOf, isDown, placeOf } from '../groups.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { effectiveSettings } from '../queue-settings.ts'
@@ -179,11 +179,18 @@ function preferredConsumers({ type }: QueueRecord, consumers: readonly Json[]): 
   }
 }
 
+type QueueState = 'down' | 'paused' | 'running'
+
+function stateOf({ host }: Api, queue: QueueRecord): QueueState {
+  if (isDown(host, queue)) return 'down'
+  return queue.paused ? 'paused' : 'running'
+}
+
 /** Says more than RabbitMQ's `state`, whose values scripts rely on. What needs a look is sorted first. */
-function conditionOf(api: Api, queue: QueueRecord): 'no_consumer' | 'paused' | 'running' {
-  if (queue.paused) return 'paused'
+function conditionOf(api: Api, queue: QueueRecord): QueueState | 'no_consumer' {
+  const state = stateOf(api, queue)
   // A stream keeps its messages whoever reads them.
-  if (queue.type === 'stream') return 'running'
+  if (state !== 'running' || queue.type === 'stream') return state
   const counters = api.statistics.queueCounters(queue)
   const isLeft =
     counters.value(QueueColumn.ready) > 0 && counters.value(QueueColumn.consumers) === 0
@@ -191,7 +198,7 @@ function conditionOf(api: Api, queue: QueueRecord): 'no_consumer' | 'paused' | '
 }
 
 function renderQueue(api: Api, queue: QueueRecord, spans: Spans): Json {
-  const { autoDelete, durable, name, operatorPolicy, owner, paused, policy, type, vhost } = queue
+  const { autoDelete, durable, name, operatorPolicy, owner, policy, type, vhost } = queue
   const { alteration } = queue.settings
   return {
     name,
@@ -203,7 +210,7 @@ function renderQueue(api: Api, queue: QueueRecord, spans: Spans): Json {
     arguments: tableToJson(queue.arguments),
     earlier_arguments: alteration?.earlier.length ? alteration.earlier.map(tableToJson) : undefined,
     sorting: alteration?.isUnsorted || undefined,
-    state: paused ? 'paused' : 'running',
+    state: stateOf(api, queue),
     condition: conditionOf(api, queue),
     policy: policy?.name,
     operator_policy: operatorPolicy?.name,

@@ -398,7 +398,11 @@ export class ReceivedIds {
     const key = names[client.ingress().shard] as string
     let left = this.queues.length
     const onOpened = (error?: Refusal): void => {
-      if (error?.reason === 'limit' || error?.reason === 'diskFull') {
+      if (
+        error?.reason === 'limit' ||
+        error?.reason === 'diskFull' ||
+        error?.reason === 'unavailable'
+      ) {
         this.shortage = error
         this.failed = true
       } else if (error !== undefined) this.fallBack(error.text)

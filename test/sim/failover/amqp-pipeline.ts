@@ -216,7 +216,7 @@ class Consumer extends AmqpClient {
 }
 
 /** Returns the bodies of the messages that an acknowledgement stands for. */
-function removeTags(bodies: Map<number, string>, tag: number, multiple: boolean): string[] {
+export function removeTags(bodies: Map<number, string>, tag: number, multiple: boolean): string[] {
   return [...bodies].flatMap(([each, body]) =>
     (each === tag || (multiple && each < tag)) && bodies.delete(each) ? body : [],
   )

@@ -40,6 +40,10 @@ export class SimCluster extends Process implements World {
   hadLateGateway = false
   /** A registry has found no node in service, and so has deleted the queues that are not durable. */
   hadRestart = false
+  /** The groups that get no leader for now. */
+  readonly lost: Set<number> = new Set()
+  /** How often each group was lost. */
+  readonly losses: number[] = []
   /** Clients begin new work. */
   hasTraffic = false
 
@@ -54,10 +58,15 @@ export class SimCluster extends Process implements World {
         this.gateways.filter(
           (each) => each.isAlive && each.isInService && each.frozenUntil <= scheduler.now(),
         ).length
-      this.keepAlive(this.leaders, () => {
-        this.hadRestart ||= group === registryGroup && files.epoch > 0 && survivors() === 0
-        return new SimLeader(this, group, files, survivors())
-      })
+      this.keepAlive(
+        this.leaders,
+        () => {
+          this.hadRestart ||= group === registryGroup && files.epoch > 0 && survivors() === 0
+          return new SimLeader(this, group, files, survivors())
+        },
+        () => !this.lost.has(group),
+      )
+      this.losses.push(0)
     }
     for (const name of ['node-a', 'node-b', 'node-c'])
       this.keepAlive(this.gateways, () => new SimGateway(this, name, this.leaders))
@@ -130,6 +139,30 @@ export class SimCluster extends Process implements World {
     }
   }
 
+  /** The group stays without a leader until it is taken out of `lost`. */
+  lose(group: number): void {
+    this.onDisorder(`FAULT group ${group} is lost`)
+    this.lost.add(group)
+    this.leaders[group]?.crash()
+    this.scheduler.start(this, this.spreadAbsence(group, ++(this.losses[group] as number)))
+  }
+
+  /** Each journal learns of it at a time of its own. */
+  private *spreadAbsence(group: number, loss: number): Task {
+    const { scheduler } = this
+    const { random } = scheduler
+    yield* scheduler.sleep(random.below(failureTimeoutMs))
+    while (this.lost.has(group) && this.losses[group] === loss) {
+      const gateway = random.pick(this.gateways) as SimGateway
+      if (gateway.isAlive && gateway.frozenUntil <= scheduler.now()) gateway.beginAbsence(group)
+      const peers = this.leaders.flatMap((leader) => (leader.isAlive ? leader.peers : []))
+      random
+        .pick(peers.filter(({ peer }) => groupOfShard(peer, this.groups) === group))
+        ?.beginAbsence()
+      yield* scheduler.sleep(random.below(20))
+    }
+  }
+
   /** Each leader gives the gateway up at a time of its own. */
   private *freeze(gateway: SimGateway): Task {
     const { scheduler } = this
@@ -150,13 +183,14 @@ export class SimCluster extends Process implements World {
   }
 
   /** Adds a process to the list, and replaces it some time after each end. */
-  private keepAlive<P extends Process>(list: P[], create: () => P): void {
+  private keepAlive<P extends Process>(list: P[], create: () => P, mayStart = () => true): void {
     const { scheduler } = this
     const index = list.push(create()) - 1
     function* replace(): Task {
       for (;;) {
         yield* scheduler.until(() => list[index]?.isAlive === false)
         yield* scheduler.sleep(2 ** scheduler.random.below(8))
+        yield* scheduler.until(mayStart)
         list[index] = create()
         if (scheduler.random.chance(0.3)) scheduler.disturb()
       }

@@ -5,6 +5,7 @@ import { setImmediate } from 'node:timers/promises'
 import { loadConfig } from '../../../core/node/config/load.ts'
 import { Random } from '../random.ts'
 import { check, Violation } from '../violation.ts'
+import { createAbsenceClients } from './absence.ts'
 import { createPipeline } from './amqp-pipeline.ts'
 import { AmqpVisitor } from './amqp-visitor.ts'
 import { createCallers } from './callers.ts'
@@ -27,6 +28,7 @@ export const workloadNames = [
   'subscribers',
   'calls',
   'declarations',
+  'absence',
 ] as const
 type Workload = (typeof workloadNames)[number]
 
@@ -40,6 +42,7 @@ const workloads: Record<Workload, (cluster: SimCluster) => SimClient[]> = {
     ...[0, 1, 2].map((index) => new AmqpVisitor(cluster, `visitor-${index}`)),
   ],
   subscribers: createSubscribers,
+  absence: createAbsenceClients,
   calls: createCallers,
   declarations: (cluster) =>
     Array.from({ length: 4 }, (_, index) => new Declarer(cluster, `declarer-${index}`)),
@@ -72,7 +75,8 @@ export async function runFailover(
   wanted: Partial<FailoverPlan> = {},
 ): Promise<FailoverOutcome> {
   const random = new Random(seed)
-  const plan = { ...randomPlan(random), ...wanted }
+  const chosen = { ...randomPlan(random), ...wanted }
+  const plan = chosen.workload === 'absence' ? { ...chosen, leaders: 3, shards: 3 } : chosen
   const scheduler = new Scheduler(random)
   const set = [`shards=${Math.max(plan.shards, plan.leaders)}`, `cluster.leaders=${plan.leaders}`]
   set.push(...unusualSettings.filter(() => random.chance(0.2)))

@@ -5,7 +5,11 @@ import { ReceivedIds } from '../../../gateways/mqtt/session/received-ids.ts'
 import { faults } from './cluster.ts'
 import { runFailover, workloadNames } from './failover-run.ts'
 
-test.each(workloadNames.flatMap((workload) => [1, 3].map((leaders) => ({ workload, leaders }))))(
+const plans = workloadNames.flatMap((workload) =>
+  (workload === 'absence' ? [3] : [1, 3]).map((leaders) => ({ workload, leaders })),
+)
+
+test.each(plans)(
   'with $leaders leaders, the clients of the workload $workload get what is promised, whatever fails',
   async (plan) => {
     const { violation, trace } = await runFailover(1, { ...plan, faults })

@@ -94,6 +94,11 @@ export class SimGateway extends Process {
     return wire.other
   }
 
+  beginAbsence(group: number): void {
+    if (!this.uplinks.has(group)) this.journal.groups.get(group)?.beginAbsence()
+    this.flush()
+  }
+
   /** Closes its clients in order. */
   *stop(): Task {
     const { scheduler } = this.world
@@ -169,7 +174,8 @@ export class SimGateway extends Process {
       const [uplink, pieces] = [uplinks.get(number), group.toLeader.take()]
       uplink?.wire.writeAll(pieces)
       if (uplink?.leader.isHandingOver && group.isSettled()) uplink.wire.end()
-      if (group.isOpen || (uplink?.leader.isHandingOver && !uplink.wire.isEnded)) toThread.resume()
+      if (group.isOpen || group.isAbsent || (uplink?.leader.isHandingOver && !uplink.wire.isEnded))
+        toThread.resume()
     }
     toThread.writeAll(journal.toGateway.take())
   }

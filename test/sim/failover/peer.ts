@@ -63,6 +63,12 @@ export class SimPeer {
     this.flush()
   }
 
+  beginAbsence(): void {
+    this.drop()
+    this.journal.beginAbsence()
+    this.flush()
+  }
+
   leave(): void {
     this.journal.leave()
     this.flush()

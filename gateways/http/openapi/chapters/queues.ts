@@ -93,7 +93,7 @@ export const queues: Chapter = {
           flag,
           'there while its messages are sorted for other priorities or another type',
         ),
-        state: told(text, '`running` or `paused`'),
+        state: told(text, '`running`, `paused`, or `down` while its shard group has no majority'),
         condition: told(text, 'as `state`, or `no_consumer` while messages wait for one'),
         node: told(text, 'its leader, or while it has none, one of its holders'),
         shard_group: told(integer, 'only in a cluster'),

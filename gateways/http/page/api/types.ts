@@ -64,8 +64,8 @@ export interface Queue extends QueueTotals {
     readonly role: 'leader' | 'follower' | 'down'
     readonly in_sync: boolean
   }[]
-  readonly state: 'running' | 'paused'
-  readonly condition: 'no_consumer' | 'paused' | 'running'
+  readonly state: 'running' | 'paused' | 'down'
+  readonly condition: 'down' | 'no_consumer' | 'paused' | 'running'
   readonly policy?: string | null
   readonly operator_policy?: string | null
   readonly effective_policy_definition: Arguments

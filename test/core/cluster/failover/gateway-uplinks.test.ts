@@ -28,7 +28,11 @@ test('the leader is not read while the gateway reads nothing, and again when it 
     name: 'gateway',
     socket: gateway as Socket,
     groups: [0],
-    leaders: { connect: async () => uplink, position: () => ({ epoch: 1, number: 1 }) },
+    leaders: {
+      connect: async () => uplink,
+      position: () => ({ epoch: 1, number: 1 }),
+      isAbsent: () => false,
+    },
     createJournal: (shards) => new SessionJournal({ shards, groups: 1 }, () => {}),
   })
   onTestFinished(() => uplinks.close())

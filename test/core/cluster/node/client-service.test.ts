@@ -36,7 +36,11 @@ async function openService(createChild: () => ChildProcess) {
     config: { 'cluster.leaders': 1, 'cluster.failure_timeout': 1500 } as Config,
     log: createLog(onLog),
     audit: () => {},
-    leaders: { connect: () => new Promise(() => {}), position: () => feedStart },
+    leaders: {
+      connect: () => new Promise(() => {}),
+      position: () => feedStart,
+      isAbsent: () => false,
+    },
     certificates: new CertificateWatch({} as Config),
     wallOffset: () => 0,
     onFatal,

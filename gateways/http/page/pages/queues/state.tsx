@@ -9,6 +9,7 @@ import { visible } from '../../parts/name.tsx'
 const conditions: Readonly<
   Record<Queue['condition'], readonly [tone: Tone, text: string, title?: string]>
 > = {
+  down: ['bad', 'down', 'Too few of the nodes that hold it are up'],
   no_consumer: ['warning', 'no consumer', 'Messages wait, and nobody consumes them'],
   paused: ['warning', 'paused', 'Takes messages, and gives none until resumed'],
   running: ['good', 'running'],
