@@ -8,6 +8,7 @@
 export const entries = [
   'core/cli/cli',
   'core/cli/node-commands',
+  'core/cluster/node/backup-process',
   'core/cluster/node/broker-worker',
   'core/cluster/node/commands',
   'core/cluster/nats/disk-stall-worker',

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { isClustered } from '../../shared/config/cluster-settings.ts'
+import type { ClusterSource, Reuse } from '../node/backup/backup.ts'
 import { backUp } from '../node/backup/backup.ts'
 import type { Manifest } from '../node/backup/manifest.ts'
 import { restore, verifyBackup } from '../node/backup/restore.ts'
@@ -14,30 +15,68 @@ import { clusterFile } from '../store/files/layout.ts'
 import { printProgress, printResharded, readShardCount } from './reshard.ts'
 import { sizeText } from './verbs/overview.ts'
 
-export function runBackup(dir: string, loaded: LoadedConfig): Promise<void> {
+export interface BackupArguments {
+  readonly since?: string
+  readonly with?: readonly string[]
+}
+
+export function runBackup(
+  dir: string,
+  loaded: LoadedConfig,
+  given: BackupArguments,
+): Promise<void> {
   const { config } = loaded
   const [dataDir, to] = [resolve(config.data_dir), resolve(dir)]
+  const since = given.since === undefined ? undefined : resolve(given.since)
   return report('no backup was made', async () => {
     const absolute = await chooseDiskLimit(loaded, dataDir, config.shards)
-    const manifest = await backUp(dataDir, to, {
-      cluster: existsSync(clusterFile(dataDir))
-        ? (await import('../cluster/node/commands.ts')).backupSource(dataDir)
-        : undefined,
+    const { manifest, reuse } = await backUp(dataDir, to, {
+      cluster: await clusterSource(dataDir, given.with ?? []),
+      since,
       diskLimitBytes: diskLimitBytes(
         { ...config, 'disk_free_limit.absolute': absolute },
         availableBytes(config),
       ),
-      onSnapshot: ({ files }, pausedMs) => {
+      onSnapshot: ({ files, pausedMs }) => {
         const broker =
           pausedMs === undefined
             ? 'no broker runs on it'
             : `the broker's writes were paused for ${pausedMs} ms`
-        print(`copying ${amountOf(files)} of ${dataDir}; ${broker}`)
+        const verb = since === undefined ? 'copying' : 'comparing'
+        print(`${verb} ${amountOf(files)} of ${dataDir}; ${broker}`)
       },
     })
+    if (since !== undefined) printReuse(since, manifest, reuse)
     print(`the backup in ${to} is complete`)
     return manifest
   })
+}
+
+/** Undefined for a single node. */
+async function clusterSource(
+  dataDir: string,
+  given: readonly string[],
+): Promise<ClusterSource | undefined> {
+  const others = [...new Set(given.map((each) => resolve(each)))].filter((each) => each !== dataDir)
+  const single = [dataDir, ...others].find((each) => !existsSync(clusterFile(each)))
+  if (single !== undefined && others.length === 0) return undefined
+  if (single !== undefined)
+    throw new Error(`${single} is not the data directory of a cluster node, as --with requires`)
+  const { clusterCommands } = await import('../cluster/node/commands.ts')
+  return clusterCommands.backupSource(dataDir, others, (group, from) => {
+    if (others.length > 0) print(`shard group ${group} is taken from ${from}`)
+  })
+}
+
+function printReuse(since: string, { files }: Manifest, reuse: Reuse): void {
+  const { damaged, duplicated, linked } = reuse
+  const kept = new Set([...linked, ...duplicated])
+  const copied = files.filter((file) => !kept.has(file))
+  print(`copied ${amountOf(copied)}, and kept ${amountOf(linked)} as hard links to ${since}`)
+  if (duplicated.length > 0)
+    print(`copied ${amountOf(duplicated)} from ${since}, since no hard links to them can be made`)
+  for (const { path } of damaged)
+    process.stderr.write(`warren: ${path} is damaged in ${since}, but not in the new backup\n`)
 }
 
 export async function runRestore(dir: string, loaded: LoadedConfig, count?: string): Promise<void> {

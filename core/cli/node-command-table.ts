@@ -137,8 +137,21 @@ The exit code is 1 if something is unsafe, and 0 if there is only advice.`,
     name: 'backup',
     about: 'copy all messages and definitions as they are at one moment, while the broker runs',
     arguments: [{ name: 'dir', about: 'a new or empty folder for the backup' }],
-    options: configOptions,
-    notes: "Run it on the broker's machine, with the same --data-dir or --config as the broker.",
+    options: {
+      ...configOptions,
+      since: {
+        value: 'dir',
+        about: 'an earlier backup: files that have not changed become hard links to its files',
+      },
+      with: {
+        value: 'dir',
+        many: true,
+        about: 'on a stopped node of a cluster: the data directory of another stopped node',
+      },
+    },
+    examples: ['backup /backups/tuesday --since /backups/monday'],
+    notes: `Run it on the broker's machine or on any node of a cluster, with the same --data-dir or --config as the
+broker. Each backup is whole by itself, also with --since.`,
   },
   {
     name: 'restore',

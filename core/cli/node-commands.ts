@@ -9,6 +9,7 @@ import type { ConfigSources, LoadedConfig } from '../node/config/load.ts'
 import type { RunningNode } from '../node/supervisor/node.ts'
 import type { EarlyThread } from '../node/supervisor/thread.ts'
 import { dropEarlyThread, offerEarlyThread } from '../node/supervisor/thread.ts'
+import type { BackupArguments } from './backup.ts'
 import type { Values } from './command-line.ts'
 import type { NodeCommandName } from './node-command-table.ts'
 import { usageExitCode } from './node-command-table.ts'
@@ -29,7 +30,11 @@ interface ConfigOptions {
 }
 
 /** The options of all commands, with their names in camel case. */
-interface Options extends ConfigOptions, TestServerOptions, Partial<SelfSignedOptions> {
+interface Options
+  extends BackupArguments,
+    ConfigOptions,
+    TestServerOptions,
+    Partial<SelfSignedOptions> {
   readonly check?: true
   readonly shards?: string
   readonly ignore?: readonly string[]
@@ -65,7 +70,7 @@ export async function runNodeCommand(call: NodeCall, early?: EarlyThread): Promi
 
 async function backup(options: Options, dir: string): Promise<void> {
   const loaded = await load(options)
-  if (loaded !== undefined) await (await import('./backup.ts')).runBackup(dir, loaded)
+  if (loaded !== undefined) await (await import('./backup.ts')).runBackup(dir, loaded, options)
 }
 
 async function restore(options: Options, dir: string): Promise<void> {

@@ -27,6 +27,7 @@ import { freePort } from '../support/free-port.ts'
 import { announcedPorts } from '../support/listeners.ts'
 import { main, runWarren } from '../support/run-warren.ts'
 import { hasNatsServer } from '../support/tools.ts'
+import { backUpFrom } from './backups.ts'
 import type { TestNode } from './cluster.ts'
 import { secret, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
@@ -358,8 +359,8 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', () => {
     await channel.deleteQueue('compressed')
   })
 
-  test('is backed up through its leader, and restored as a single node', async () => {
-    const [leader, follower] = await cluster.healthy()
+  test('is backed up on a follower, and restored as a single node', async () => {
+    const [, follower] = await cluster.healthy()
     const { channel } = await open(follower)
     await channel.assertQueue('backed-up', quorum)
     await channel.assertExchange('passing', 'fanout', { durable: false })
@@ -371,11 +372,8 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', () => {
     await client.publishAsync('backed-up', 'kept', { qos: 1, retain: true })
     // A standby must not be taken for the broker of a leader.
     await cluster.until('the follower has a standby', () => follower.hasStartedStandby)
-    const [backup, dataDir] = [`${cluster.folder}/backup`, `${cluster.folder}/restored`]
-    expect((await runWarren(['backup', backup, '-d', follower.dataDir])).err).toContain(
-      'run the backup on the leader',
-    )
-    expect((await runWarren(['backup', backup, '-d', leader.dataDir])).err).toBe('')
+    const { backup } = await backUpFrom(cluster, follower)
+    const dataDir = `${cluster.folder}/restored`
     await runWarren(['restore', backup, '-d', dataDir])
     await (await startWarren({ dataDir })).stop()
     const { out } = await runWarren(['check-data', dataDir])

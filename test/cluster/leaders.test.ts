@@ -8,6 +8,7 @@ import { placeQueue } from '../../shared/placement.ts'
 import { runWarren } from '../support/run-warren.ts'
 import { connectAsGuest } from '../support/stream-library.ts'
 import { hasNatsServer } from '../support/tools.ts'
+import { checkBusyBackup } from './backups.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
@@ -177,6 +178,15 @@ describe.skipIf(!hasNatsServer())('a cluster with three leaders', () => {
     await member.subscribeAsync('$share/provisioned/shared', { qos: 2 })
     await member.publishAsync('shared', 'x', { qos: 2 })
     await cluster.until('it is delivered', () => got.length === 1)
+  })
+
+  test('is backed up on any node, with the messages that are on their way between groups', async () => {
+    const [, node] = await spread()
+    await checkBusyBackup(
+      cluster,
+      node,
+      groups.map((group) => nameIn(group, 'ring')),
+    )
   })
 
   test.each([2, 0])(

@@ -42,12 +42,6 @@ async function startCluster(...more: string[]): Promise<{ cluster: TestCluster; 
   return { cluster, load }
 }
 
-/** A running node makes a backup only if it leads all groups of shards. */
-async function giveAllGroups(cluster: TestCluster, { name, ports }: TestNode): Promise<void> {
-  const rebalance = ['cluster', 'rebalance', name, '--port', `${ports.http}`]
-  await cluster.until('it leads all', async () => (await runWarren(rebalance)).err === '')
-}
-
 describe.runIf(isNightly)('operators', { timeout: 0 }, () => {
   test('of two joins at the same time, each one that is accepted is carried out', async () => {
     const { cluster } = await startCluster()
@@ -265,7 +259,6 @@ describe.runIf(isNightly)('operators', { timeout: 0 }, () => {
     const [forgotten, ...restored] = await cluster.healthy()
     await load.start([forgotten])
     await load.stop()
-    await giveAllGroups(cluster, forgotten)
     const backup = `${cluster.folder}/backup`
     expect((await runWarren(['backup', backup, '-d', forgotten.dataDir])).err).toBe('')
     await Promise.all(cluster.nodes.map((node) => node.killMachine()))
@@ -609,10 +602,7 @@ describe.runIf(isNightly)('operators', { timeout: 0 }, () => {
     await load.start([first])
     await load.stop()
     const backup = `${cluster.folder}/backup`
-    const backUp = async () => (await runWarren(['backup', backup, '-d', first.dataDir])).err
-    expect(await backUp()).toContain('does not lead all shards')
-    await giveAllGroups(cluster, first)
-    expect(await backUp()).toBe('')
+    expect((await runWarren(['backup', backup, '-d', first.dataDir])).err).toBe('')
     await Promise.all(cluster.nodes.map((node) => node.killMachine()))
     for (const node of cluster.nodes) node.command = [...node.command, '--set', 'cluster.leaders=2']
     first.start()

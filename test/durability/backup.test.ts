@@ -8,13 +8,17 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
+  statSync,
+  symlinkSync,
   truncateSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, describe, expect, it } from 'vitest'
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { backUp } from '../../core/node/backup/backup.ts'
 import { BackupLeases, leaseClient } from '../../core/node/backup/lease.ts'
 import type { Manifest } from '../../core/node/backup/manifest.ts'
@@ -40,12 +44,12 @@ const mqtt = (broker: Broker): string => `mqtt://127.0.0.1:${broker.portOf('mqtt
 const persistent = { persistent: true }
 
 /** `meanwhile` runs after the snapshot, and before the first byte is copied. */
-function backUpTo(
+async function backUpTo(
   to: string,
   from: string,
   meanwhile = async (): Promise<void> => {},
 ): Promise<Manifest> {
-  return backUp(from, to, { diskLimitBytes: 0, onSnapshot: meanwhile })
+  return (await backUp(from, to, { diskLimitBytes: 0, onSnapshot: meanwhile })).manifest
 }
 
 describe.skipIf(externalBroker() !== undefined)('a backup of a running broker', () => {
@@ -131,6 +135,47 @@ describe.skipIf(externalBroker() !== undefined)('a backup of a running broker', 
     expect(out).toMatch(/no broker runs on it\n.* is complete\npoint in time: \d{4}-/)
   })
 
+  it('shares what has not changed with an earlier one, and is whole without it', async () => {
+    const broker = await data.start()
+    const { channel, send } = await amqpClient(amqp(broker), 'q')
+    await channel.assertQueue('stream', {
+      arguments: { 'x-queue-type': 'stream', 'x-stream-max-segment-size-bytes': 100_000 },
+    })
+    const sent: string[] = []
+    const sendSome = async (): Promise<void> => {
+      for (let i = 0; i < 6; i++) {
+        sent.push(`${sent.length}`.padEnd(60_000))
+        for (const queue of ['q', 'stream']) send(queue, sent.at(-1) as string, persistent)
+        await channel.waitForConfirms()
+      }
+    }
+    const [old, next] = [folder(), folder()]
+    await sendSome()
+    const { files } = await backUpTo(old, data.path)
+    await sendSome()
+    expect(await runWarren(['backup', next, '--since', old, '-d', data.path])).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/copied \d+ files .*, and kept [1-9]\d* files .* as hard links/),
+    })
+    const segments = files.filter(({ path }) => /streams.*segment$/.test(path)).slice(0, -1)
+    expect(segments.length).toBeGreaterThan(1)
+    for (const { path } of segments) expect(statSync(join(next, 'data', path)).nlink).toBe(2)
+    verifyBackup(old)
+    rmSync(old, { recursive: true })
+
+    restored.path = folder()
+    await restore(next, restored.path)
+    const client = await amqpClient(amqp(await restored.start()))
+    await client.channel.prefetch(100)
+    for (const queue of ['q', 'stream']) {
+      const got = await client.consume(queue, {
+        arguments: queue === 'stream' ? { 'x-stream-offset': 0 } : {},
+      })
+      await eventually(`${queue} is read`, () => got.length >= sent.length)
+      expect(got).toEqual(sent)
+    }
+  })
+
   it('that hangs loses its lease, and the threads write again', async () => {
     const directory = await openDataDirectory(folder(), 1, false)
     let pause: WritePause | undefined
@@ -145,6 +190,80 @@ describe.skipIf(externalBroker() !== undefined)('a backup of a running broker', 
     await once(socket, 'close')
     await eventually('the pause ends', () => pause?.phase() === BackupPhase.over)
     directory.release()
+  })
+})
+
+describe('a backup since an earlier one', () => {
+  const journal = 'metadata/journal'
+  const pathsOf = (files: readonly { path: string }[]): string[] => files.map(({ path }) => path)
+
+  async function earlierBackup(old = folder()): Promise<{ source: string; old: string }> {
+    const source = folder()
+    ;(await openDataDirectory(source, 1, false)).release()
+    mkdirSync(join(source, 'metadata'))
+    writeFileSync(join(source, journal), 'rows')
+    utimesSync(join(source, journal), 1, 1)
+    await backUpTo(old, source)
+    return { source, old }
+  }
+
+  /** Also removes the earlier backup, and checks that the new one has the files of `source`. */
+  async function backUpSince(source: string, since: string) {
+    const to = folder()
+    const { reuse } = await backUp(source, to, { since, diskLimitBytes: 0, onSnapshot: () => {} })
+    rmSync(since, { recursive: true })
+    expect(pathsOf(verifyBackup(to).files)).toEqual([journal, 'node.json'])
+    for (const path of [journal, 'node.json'])
+      expect(readFileSync(join(to, 'data', path))).toEqual(readFileSync(join(source, path)))
+    return reuse
+  }
+
+  it('copies a file that has changed, but has kept its size and time', async () => {
+    const { source, old } = await earlierBackup()
+    writeFileSync(join(source, journal), 'cows')
+    utimesSync(join(source, journal), 1, 1)
+    expect(pathsOf((await backUpSince(source, old)).linked)).toEqual(['node.json'])
+  })
+
+  it.each([
+    ['changed', (file: string) => writeFileSync(file, 'cows')],
+    ['longer', (file: string) => writeFileSync(file, 'rows and more')],
+    ['missing', rmSync],
+    [
+      'a symbolic link',
+      (file: string) => {
+        renameSync(file, `${file}.real`)
+        symlinkSync(`${file}.real`, file)
+      },
+    ],
+  ])('does not take over a file that is %s there', async (_, damage) => {
+    const { source, old } = await earlierBackup()
+    damage(join(old, 'data', journal))
+    expect(pathsOf((await backUpSince(source, old)).damaged)).toEqual([journal])
+  })
+
+  it('takes from the backup of another broker only what is the same', async () => {
+    const [{ source }, { old }] = [await earlierBackup(), await earlierBackup()]
+    expect(pathsOf((await backUpSince(source, old)).linked)).toEqual([journal])
+  })
+
+  const hasOtherDisk = existsSync('/dev/shm') && statSync('/dev/shm').dev !== statSync(root).dev
+  it.runIf(hasOtherDisk)('copies from it if it is on another file system', async () => {
+    const elsewhere = mkdtempSync('/dev/shm/warren-backup-')
+    onTestFinished(() => rmSync(elsewhere, { recursive: true, force: true }))
+    const { source, old } = await earlierBackup(elsewhere)
+    expect(pathsOf((await backUpSince(source, old)).duplicated)).toEqual([journal, 'node.json'])
+  })
+
+  it('is refused if that was not finished, and so is --with for a single node', async () => {
+    const [{ source }, to] = [await earlierBackup(), folder()]
+    const run = (option: string) => runWarren(['backup', to, option, folder(), '-d', source])
+    expect(await run('--since')).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('has no backup.json'),
+    })
+    expect((await run('--with')).err).toContain('is not the data directory of a cluster node')
+    expect(readdirSync(to)).toEqual([])
   })
 })
 

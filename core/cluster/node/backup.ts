@@ -1,57 +1,82 @@
-// Backs up a cluster through its leader or a stopped node, whose replica has the files of a single node. Only the metadata
-// differs: a cluster keeps it as logs of rows, from which the backup builds the tables that a single node reads.
+// Backs up a cluster, whose replicas together have the files of a single node. Only the metadata differs: a cluster
+// keeps it as logs of rows, from which the backup builds the tables that a single node reads.
 
-import { appendFileSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { readPieces } from '../../node/backup/files.ts'
-import type { SnapshotFile } from '../../node/backup/snapshot.ts'
+import type { ClusterSource } from '../../node/backup/backup.ts'
+import { readFile } from '../../node/backup/files.ts'
+import type { Source, SourceFile } from '../../node/backup/source.ts'
+import { folderSource, hold, lockIfStopped } from '../../node/backup/source.ts'
 import { nodeDisk } from '../../store/files/disk.ts'
-import { scratchFolder } from '../../store/files/layout.ts'
+import { replicaFiles, replicaFolder } from '../../store/files/layout.ts'
 import { RowFile } from '../replica/row-file.ts'
+import { leaderSource } from './backup-link.ts'
+import { chooseReplicas } from './backup-replicas.ts'
+import { knownFacts } from './cluster-directory.ts'
 
-/** The folder that the broker of a leader has locked for backups. */
-export function leaderLock(dataDir: string, group: number, groups: number): string {
-  const scratch = scratchFolder(dataDir)
-  const name = readdirSync(scratch).find(
-    (each) => each.startsWith(`${group}-`) && existsSync(join(scratch, each, 'lock')),
-  )
-  if (name === undefined) {
-    throw new Error(
-      groups === 1
-        ? 'this node does not lead its cluster: run the backup on the leader, which `warren cluster status` shows'
-        : 'this node does not lead all shards: stop it for the backup, or run `warren cluster rebalance` with its name first',
-    )
+/**
+ * A running node gets each group from its leader. A stopped one has only its own replicas, and those in the data
+ * directories `others`. `onChoice` is told which of them each group comes from.
+ */
+export function backupSource(
+  dataDir: string,
+  others: readonly string[] = [],
+  onChoice: (group: number, dataDir: string) => void = () => {},
+): ClusterSource {
+  return async (held, room) => {
+    const open = (source: Source): Source => withTables(hold(source, held), room)
+    const dataDirs = [dataDir, ...others]
+    for (const each of dataDirs) {
+      if (await lockIfStopped(each, held)) continue
+      if (others.length > 0)
+        throw new Error(
+          `${each} is in use, but --with is only for the directories of stopped nodes`,
+        )
+      const length = knownFacts(dataDir)?.groups
+      if (length === undefined) throw new Error('this node has not been part of a cluster yet')
+      const sources: Source[] = []
+      for (let group = 0; group < length; group++)
+        sources.push(open(await leaderSource(dataDir, group)))
+      return sources
+    }
+    return chooseReplicas(dataDirs).map((chosen, group) => {
+      onChoice(group, chosen)
+      return open(folderSource(replicaFiles(replicaFolder(chosen, group))))
+    })
   }
-  return join(scratch, name)
 }
 
-/** Turns a log of rows into LMDB's file, using a temporary folder in `room`. Other files stay as they are. */
-export async function forSingleNode(file: SnapshotFile, room: string): Promise<SnapshotFile> {
-  if (!file.path.endsWith('.rows')) return file
+function withTables(source: Source, room: string): Source {
+  const convert = (file: SourceFile): SourceFile => ({
+    ...file,
+    path: `${basename(file.path, '.rows')}/data.mdb`,
+    isConverted: true,
+    pieces: () => tableOf(file, room),
+  })
+  return {
+    ...source,
+    capture: async () => {
+      const { files, pausedMs } = await source.capture()
+      const converted = files.map((file) => (file.path.endsWith('.rows') ? convert(file) : file))
+      return { files: converted, pausedMs }
+    },
+  }
+}
+
+/** Turns a log of rows into LMDB's file, using a temporary folder in `room`. */
+async function* tableOf(file: SourceFile, room: string): AsyncGenerator<Buffer> {
   const path = mkdtempSync(join(room, 'tables-'))
   try {
-    for (const piece of file.pieces) appendFileSync(join(path, file.path), piece)
+    for await (const piece of file.pieces()) appendFileSync(join(path, file.path), piece)
     const batches = new RowFile(nodeDisk, join(path, file.path)).read()
-    const { openTable, writeTable } = await import('../../store/metadata/lmdb-table.ts')
+    const { fileBytesOf, openTable, writeTable } = await import(
+      '../../store/metadata/lmdb-table.ts'
+    )
     const db = openTable(path)
     writeTable(db, batches)
     await db.close()
-    const fd = nodeDisk.open(join(path, 'data.mdb'), false)
-    const size = nodeDisk.size(fd)
-    return {
-      path: `${basename(file.path, '.rows')}/data.mdb`,
-      size,
-      pieces: readAndClose(fd, size),
-    }
+    yield* readFile(join(path, 'data.mdb'), fileBytesOf(path))
   } finally {
     rmSync(path, { recursive: true })
-  }
-}
-
-function* readAndClose(fd: number, size: number): Generator<Buffer> {
-  try {
-    yield* readPieces(fd, size)
-  } finally {
-    nodeDisk.close(fd)
   }
 }

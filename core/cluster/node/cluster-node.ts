@@ -38,6 +38,7 @@ import type { MemberList, NodeAddress } from '../rules/member-list.ts'
 import { describeChange, findNode, namesOf } from '../rules/member-list.ts'
 import type { ClusterFacts, NodeFacts, NodeStatus } from '../rules/membership.ts'
 import { Admission } from './admission.ts'
+import { acceptBackups } from './backup-relay.ts'
 import { BrokerMemory } from './broker-memory.ts'
 import type { CertificateWatch } from './certificate-watch.ts'
 import type { ClientService } from './client-service.ts'
@@ -217,6 +218,9 @@ export class ClusterNode {
     void this.freeSpace.watch(this.parts.directory.path, () => this.parts.control.live.diskLimit)
     setInterval(() => this.update(), updateMs)
     void this.server.watch()
+    void acceptBackups(this.parts.directory.scratch, (group, ...backup) =>
+      this.group(group).connectBackup(...backup),
+    )
     await Promise.all(this.groups.map((group) => group.start()))
   }
 

@@ -1,11 +1,6 @@
 // What the command line loads for a cluster.
 
-import type { ClusterSource } from '../../node/backup/backup.ts'
-import { replicaFiles, replicaFolder } from '../../store/files/layout.ts'
-import { isInexact } from '../replica/checkpoint.ts'
-import { checkRequiredFiles } from '../replica/required-files.ts'
-import { forSingleNode, leaderLock } from './backup.ts'
-import { readClusterFacts } from './cluster-directory.ts'
+import { backupSource } from './backup.ts'
 import { groupsOfNewCluster, readSeeds } from './cluster-plan.ts'
 import { restoreIntoCluster } from './restore.ts'
 import { runClusterNode } from './start.ts'
@@ -14,20 +9,15 @@ import { tryCluster } from './try-cluster.ts'
 export const clusterCommands: {
   readonly runClusterNode: typeof runClusterNode
   readonly tryCluster: typeof tryCluster
+  readonly backupSource: typeof backupSource
   readonly restore: typeof restoreIntoCluster
   readonly readSeeds: typeof readSeeds
   readonly groupsOfNewCluster: typeof groupsOfNewCluster
-} = { runClusterNode, tryCluster, restore: restoreIntoCluster, readSeeds, groupsOfNewCluster }
-
-/** For `warren backup`. */
-export function backupSource(dataDir: string): ClusterSource {
-  checkRequiredFiles(replicaFolder(dataDir))
-  const length = readClusterFacts(replicaFolder(dataDir))?.groups ?? 1
-  const replicas = Array.from({ length }, (_, group) => replicaFolder(dataDir, group))
-  return {
-    files: replicas.map(replicaFiles),
-    isInexact: () => replicas.some(isInexact),
-    leaderLock: (group) => leaderLock(dataDir, group, length),
-    forSingleNode,
-  }
+} = {
+  runClusterNode,
+  tryCluster,
+  backupSource,
+  restore: restoreIntoCluster,
+  readSeeds,
+  groupsOfNewCluster,
 }

@@ -32,6 +32,7 @@ import { StartSignal } from '../replica/start-signal.ts'
 import { WriteBuffers } from '../replica/write-buffer.ts'
 import type { Leader } from '../rules/leader.ts'
 import type { MemberList } from '../rules/member-list.ts'
+import { startBackupProcess } from './backup-relay.ts'
 import type {
   BrokerMail,
   BrokerPurpose,
@@ -86,6 +87,7 @@ export class LeaderBroker {
   private readonly parts: BrokerParts
   private readonly worker: Worker
   private readonly channel: BroadcastChannel
+  private readonly scratch: string
   private readonly writes: WriteBuffers = new WriteBuffers((ops) => this.leader?.addAll(ops))
   /** The ports on loopback where its gateway for HTTP takes forwarded connections, by protocol. */
   private readonly ports: Map<string, ForwardTarget> = new Map()
@@ -112,6 +114,7 @@ export class LeaderBroker {
     const { replica } = parts.directory
     const ending = extname(import.meta.url)
     const scratch = join(parts.directory.scratch, `${parts.group}-${randomUUID()}`)
+    this.scratch = scratch
     const module = fileURLToPath(new URL(`../replica/replicated-storage${ending}`, import.meta.url))
     const signal = new StartSignal().memory
     const replication = { module, folder: replicaFiles(replica), scratch, channel: scratch, signal }
@@ -250,6 +253,11 @@ export class LeaderBroker {
     const { gateways, lostLinks } = this
     if (gateways === undefined || lostLinks === undefined) throw new Error('the broker has ended')
     return this.track(gateways.open(name, lostLinks))
+  }
+
+  /** Connects a backup with the files, for as long as this broker runs. */
+  openBackup(): Socket {
+    return this.track(startBackupProcess(replicaFiles(this.parts.directory.replica), this.scratch))
   }
 
   private open(purpose: BrokerPurpose): Socket {

@@ -28,6 +28,8 @@ export type LinkRequest =
   | { readonly purpose: 'bridge'; readonly node: string; readonly group: number }
   /** The other side sends a snapshot of its replica. */
   | { readonly purpose: 'snapshot'; readonly group: number }
+  /** The requests of a backup follow, for the leader (see backup-link.ts). */
+  | { readonly purpose: 'backup'; readonly group: number }
   | PeerRequest
   /** The leader of the group is to hand it over, to the holder that it chooses unless `to` names one. */
   | { readonly purpose: 'handOver'; readonly group: number; readonly to?: string }

@@ -278,6 +278,15 @@ export class ShardGroup {
     }
   }
 
+  /** See ConnectBackup. A leader that hands over would end before the backup. */
+  async connectBackup(backup: Socket, onLeader: (name: string) => Promise<void>): Promise<void> {
+    const request = { purpose: 'backup', group: this.parts.group } as const
+    const leader = await this.awaitLeader(undefined, true)
+    await onLeader(leader)
+    if (leader === this.parts.plan.own.name) await this.serve(request, backup)
+    else relay(backup, await this.openToLeader(leader, request), () => true)
+  }
+
   openToLeader(leader: string, request: LinkRequest): Promise<Socket> {
     const { route, parts } = this
     return parts.links.open(parts.addressOf(leader), request, parts.plan.timeoutMs, (link) =>
@@ -314,6 +323,8 @@ export class ShardGroup {
       await broker.accept(request.protocol, request.origin, socket)
     else if (request.purpose === 'bridge')
       relay(socket, broker.openGateway(request.node), () => this.hasLease())
+    // Without its lease, a leader may lack what its successor has confirmed.
+    else if (request.purpose === 'backup') relay(socket, broker.openBackup(), () => this.hasLease())
     else if (request.purpose === 'handOver') {
       held?.leadership.handOver(`the lead is moved to ${request.to ?? 'another node'}`, request.to)
       socket.destroySoon()

@@ -1,7 +1,7 @@
 // How `warren backup` talks to a running node, over the socket that locks the data directory. So whoever may
 // write there may make a backup, and no password or listener is needed.
 //
-//   pause    all threads stop writing; the answer says when, and where the logs end
+//   pause    all threads stop writing; the answer says where the logs end
 //   resume   they write again; the answer proves that the pause has lasted until now
 //   end      the answer proves that no file was overwritten until now
 //
@@ -19,8 +19,6 @@ import { BackupPhase, createPauseMemory, WritePause } from '../../store/files/wr
 const pauseMsMax = 10_000
 
 export interface PausedNode {
-  /** Milliseconds since 1970. */
-  readonly time: number
   /** By shard. */
   readonly logEnds: readonly LogEnd[]
 }
@@ -79,7 +77,7 @@ export class BackupLeases {
     const timer = setTimeout(() => socket.destroy(), this.timeoutMs)
     while (pause.pausedThreads() < writers && !socket.destroyed) await delay(1)
     const logEnds = Array.from({ length: shards }, (_, shard) => pause.logEnd(shard))
-    send(socket, { time: Date.now(), logEnds })
+    send(socket, { logEnds })
     const request = await next()
     clearTimeout(timer)
     if (request !== 'resume') return false

@@ -21,6 +21,8 @@ export interface ListedFile {
   readonly path: string
   readonly size: number
   readonly sha256: string
+  /** For a table that was built from a cluster's file of rows: the SHA-256 of that file. */
+  readonly madeFrom?: string
 }
 
 export function readManifest(backup: string): Manifest {

@@ -6,7 +6,6 @@ import { closeSync, openSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { nodeDisk } from '../../store/files/disk.ts'
 import { keyValueFolder, metadataFolder, shardFolder, walFolder } from '../../store/files/layout.ts'
-import { cleanStop } from '../../store/files/node-directory.ts'
 import type { LogEnd } from '../../store/files/write-pause.ts'
 import { walFileName } from '../../store/format/wal-format.ts'
 import { readPieces } from './files.ts'
@@ -15,7 +14,7 @@ export interface SnapshotFile {
   /** From the data directory on, with slashes. */
   readonly path: string
   readonly size: number
-  readonly pieces: Iterable<Buffer>
+  readonly pieces: () => Iterable<Buffer>
 }
 
 /** What a start reads at the top of a data directory, and what it does not need further down. */
@@ -23,20 +22,16 @@ const included = /^(node\.json|clean-stop|(metadata|keyed)(\.rows)?|shard-\d+(-b
 const excluded = /^(lock\.mdb|damaged|spare-.*)$/
 
 export class Snapshot {
-  files: SnapshotFile[] = []
+  readonly files: SnapshotFile[] = []
   private readonly opened: number[] = []
   /** The used bytes of the log files that are being written, by their full paths. */
   private readonly logBytes = new Map<string, number>()
 
-  /** A cluster has a folder for each group of shards. The mark of a clean stop counts only if all have it. */
   take(dataDir: string, logEnds: readonly LogEnd[]): void {
     for (const [shard, { bytes, file }] of logEnds.entries()) {
       this.logBytes.set(join(walFolder(shardFolder(dataDir, shard)), walFileName(file)), bytes)
     }
-    const names = readdirSync(dataDir).filter((name) => included.test(name))
-    const isFirst = this.files.length === 0
-    if (!names.includes(cleanStop)) this.files = this.files.filter(({ path }) => path !== cleanStop)
-    for (const name of names) if (isFirst || name !== cleanStop) this.add(dataDir, name, false)
+    for (const name of readdirSync(dataDir)) if (included.test(name)) this.add(dataDir, name, false)
   }
 
   close(): void {
@@ -57,11 +52,13 @@ export class Snapshot {
     const fd = openSync(full, 'r')
     this.opened.push(fd)
     const size = this.logBytes.get(full) ?? stats.size
-    const pieces = isStreamEnd ? withZeros(fd, zerosFrom(fd, size), size) : readPieces(fd, size)
+    const written = isStreamEnd ? zerosFrom(fd, size) : size
+    const read = (): Iterable<Buffer> => withZeros(fd, written, size)
     const changesInPlace =
       path.includes('-begun') ||
       [metadataFolder, keyValueFolder].some((of) => of(dataDir) === dirname(full))
-    this.files.push({ path, size, pieces: changesInPlace ? [...pieces] : pieces })
+    const kept = changesInPlace ? [...read()] : undefined
+    this.files.push({ path, size, pieces: () => kept ?? read() })
   }
 }
 

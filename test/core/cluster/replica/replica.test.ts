@@ -4,7 +4,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test, vi } from 'vitest'
-import { backupSource } from '../../../../core/cluster/node/commands.ts'
+import { backupSource } from '../../../../core/cluster/node/backup.ts'
 import type { FileOp } from '../../../../core/cluster/replica/file-op.ts'
 import { dataBytesMax, FileOpKind, writeOps } from '../../../../core/cluster/replica/file-op.ts'
 import { Replica } from '../../../../core/cluster/replica/replica.ts'
@@ -252,7 +252,7 @@ test('a snapshot is not backed up before the feed has made it exact', async () =
     write(copy, number)
     copy.close()
   }
-  expect((await backUp(dataDir, newFolder(), options)).files).toHaveLength(1)
+  expect((await backUp(dataDir, newFolder(), options)).manifest.files).toHaveLength(1)
 })
 
 test('a checkpoint covers only what was synced before it, and never replaces a later one', async () => {

@@ -1,7 +1,7 @@
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test, vi } from 'vitest'
-import { backupSource } from '../../../../core/cluster/node/commands.ts'
+import { chooseReplicas } from '../../../../core/cluster/node/backup-replicas.ts'
 import { FileOpKind } from '../../../../core/cluster/replica/file-op.ts'
 import { Replica } from '../../../../core/cluster/replica/replica.ts'
 import { markRequiredFiles } from '../../../../core/cluster/replica/required-files.ts'
@@ -15,7 +15,9 @@ function openReplica() {
   const [dataDir, onBroken] = [newFolder(), vi.fn()]
   const folder = replicaFolder(dataDir)
   const replica = new Replica(fastDisk, folder, { ...events, onBroken })
-  replica.write(blockOf(1, [{ kind: FileOpKind.create, path: 'node.json' }]))
+  replica.write(
+    blockOf(1, [{ kind: FileOpKind.write, path: 'node.json', data: Buffer.from('{}') }]),
+  )
   return { dataDir, folder, replica, onBroken }
 }
 
@@ -39,7 +41,7 @@ describe.each(['metadata.rows', 'keyed.rows', 'node.json'])('a replica that lose
     const { dataDir, folder, replica } = lose()
     replica.close()
     expect(() => new Replica(fastDisk, folder, events)).toThrow(missing)
-    expect(() => backupSource(dataDir)).toThrow(missing)
+    expect(() => chooseReplicas([dataDir])).toThrow(missing)
   })
 
   test('while it is open does not create it anew, and ends its node', () => {
