@@ -60,10 +60,18 @@ export class OldShard {
   private readonly salt: number
   private readonly logged = new LoggedMessages()
   private readonly replay: Replay
+  private readonly isQueue: (id: number) => boolean
   private readonly segments: readonly StoredSegment[]
 
   /** `ids` are all that may have messages here. Throws if the log is damaged. */
-  constructor(disk: Disk, folder: string, salt: number, ids: readonly number[]) {
+  constructor(
+    disk: Disk,
+    folder: string,
+    salt: number,
+    ids: readonly number[],
+    isQueue: (id: number) => boolean,
+  ) {
+    this.isQueue = isQueue
     this.disk = disk
     this.salt = salt
     this.replay = new Replay(this.logged, ids)
@@ -106,7 +114,7 @@ export class OldShard {
     const collected = new MessageParts()
     // A crash may have left a segment together with its rewritten form, so a message is taken only once.
     const take = (queue: number, level: ReplayQueue, position: number): boolean =>
-      !this.replay.isForgotten(queue) && level.stored.remove(position)
+      !this.isLeftOver(queue) && level.stored.remove(position)
     const onBlock = (block: BlockReader): void => {
       const { words } = block
       for (let w = block.opsFrom(); w < block.opsTo(); w += (words[w] as number) >>> 8) {
@@ -126,6 +134,11 @@ export class OldShard {
     eachBlock(this.disk, segment, this.salt, onBlock, (at, bytes) =>
       refuseDamage(`${segment.path} at ${at}: ${bytes} bytes are damaged`),
     )
+  }
+
+  /** Segments keep the records of an exchange that has ceased to delay, and of ids that are not needed any more. */
+  private isLeftOver(id: number): boolean {
+    return this.replay.isForgotten(id) && !this.isQueue(id)
   }
 
   private targetsOf(

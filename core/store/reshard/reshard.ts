@@ -18,7 +18,6 @@ import { missingTableFiles } from '../metadata/table-marks.ts'
 import { generationBytes } from '../wal/generations.ts'
 import { refuseDamage } from './refusals.ts'
 import type { Rewritten } from './rewrite.ts'
-import { rewrite } from './rewrite.ts'
 
 const factsName = 'node.json'
 const unfinishedName = 'unfinished.json'
@@ -103,6 +102,8 @@ async function writeNew(
   const total = bytesIn(disk, folders.map(segmentFolder))
   const needed = total + bytesIn(disk, folders) + shards * bytesPerShard
   requireRoom(from, disk.freeBytes(from), needed)
+  // Each node of a cluster loads this file, and has no use for LMDB on its main thread.
+  const { rewrite } = await import('./rewrite.ts')
   let read = 0
   const to = reshardFolder(from)
   const rewritten = await rewrite({

@@ -97,7 +97,8 @@ class Rewrite {
       if (!shardParts.some((part) => part(folder) === path)) refuseUnknown(`there is ${path}`)
     }
     const places = this.placesOf(shard)
-    const old = new OldShard(disk, folder, facts.salt, [...places.keys()])
+    const isQueue = (id: number): boolean => this.declarations.queues.has(id)
+    const old = new OldShard(disk, folder, facts.salt, [...places.keys()], isQueue)
     old.read((message, targets) => this.send(message, targets, places), onRead)
     const levels = old.levels()
     for (const [id, level] of levels) {

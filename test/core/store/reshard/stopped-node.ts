@@ -8,6 +8,7 @@ import { shardFolder } from '../../../../core/store/files/layout.ts'
 import { newFacts, readFacts } from '../../../../core/store/files/node-directory.ts'
 import { Metadata } from '../../../../core/store/metadata/metadata.ts'
 import { collectRows } from '../../../../core/store/metadata/metadata-rows.ts'
+import type { StoredQueue } from '../../../../core/store/metadata/restoration.ts'
 import { RowBatch } from '../../../../core/store/metadata/row-batch.ts'
 import { Topology } from '../../../../shared/topology/topology.ts'
 import type { TopologyChange } from '../../../../shared/topology/topology-change.ts'
@@ -17,13 +18,13 @@ import { newFolder, StoreBench, salt } from '../store-bench.ts'
 export const queueIds: readonly number[] = [2, 3, 4, 5, 6, 7]
 
 /** As if a locator had placed them, the queues are not where their names say. */
-export async function newDataDir(shards: number): Promise<string> {
+export async function newDataDir(shards: number, names: readonly string[] = []): Promise<string> {
   const dataDir = newFolder()
   writeFileSync(join(dataDir, 'node.json'), JSON.stringify({ ...newFacts(shards), salt }))
   const queue = { change: 'queueDeclared', vhost: 1, durable: true, arguments: [] }
   const changes = [
     { change: 'vhostAdded', id: 1, name: '/' },
-    ...queueIds.map((id) => ({ ...queue, id, name: `q${id}`, shard: id % shards })),
+    ...queueIds.map((id, i) => ({ ...queue, id, name: names[i] ?? `q${id}`, shard: id % shards })),
   ] as TopologyChange[]
   const [batch, metadata] = [new RowBatch(), new Metadata(dataDir)]
   for (const change of changes) collectRows(new Topology(bindingTables), change, batch)
@@ -34,6 +35,7 @@ export async function newDataDir(shards: number): Promise<string> {
 
 export interface OpenNode {
   readonly stores: readonly StoreBench[]
+  readonly queues: ReadonlyMap<number, StoredQueue>
   storeOf(queue: number): StoreBench
 }
 
@@ -42,10 +44,10 @@ export async function openNode(dataDir: string, options: StoreOptions = {}): Pro
   const { queues } = metadata.load()
   await metadata.close()
   const stores = Array.from({ length: readFacts(dataDir)?.shards ?? 0 }, (_, shard) => {
-    const own = queueIds.filter((id) => queues.get(id)?.shard === shard)
+    const own = [...queues.keys()].filter((id) => queues.get(id)?.shard === shard)
     return new StoreBench(shardFolder(dataDir, shard), own, options)
   })
-  return { stores, storeOf: (id) => stores[queues.get(id)?.shard ?? -1] as StoreBench }
+  return { stores, queues, storeOf: (id) => stores[queues.get(id)?.shard ?? -1] as StoreBench }
 }
 
 export function copyOfDir(dataDir: string): string {
