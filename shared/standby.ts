@@ -1,4 +1,4 @@
-// What a primary knows of its standby at another site (core/standby/), and how that is put into words.
+// What a primary knows of its standby at another site (core/cluster/node/standby/), and how that is put into words.
 
 import type { Refusal } from './errors.ts'
 import { channelRefusal } from './errors.ts'

@@ -36,6 +36,8 @@ export type NodeCommandName =
   | 'backup'
   | 'restore'
   | 'reshard'
+  | 'standby status'
+  | 'standby promote'
   | 'check-data'
 
 export interface NodeCommand extends Command {
@@ -171,6 +173,23 @@ broker. Each backup is whole by itself, also with --since.`,
     examples: ['reshard 8 --data-dir /var/lib/warren'],
     notes:
       'If it is interrupted, run it again. A cluster goes by a backup and warren restore --shards.',
+  },
+  {
+    name: 'standby status',
+    about: 'tell how far a standby at another site is behind its primary',
+    options: { ...configOptions, json: { about: 'print one line of JSON' } },
+    notes:
+      'Run it on a machine of either site, with the same --data-dir or --config as the broker.',
+  },
+  {
+    name: 'standby promote',
+    about: 'make the standby on this machine serve in place of its primary',
+    options: {
+      ...configOptions,
+      'stop-primary': { about: 'if the primary still serves, make it refuse publishes for good' },
+      json: { about: 'print one line of JSON' },
+    },
+    notes: 'The standby has to run. Give the same --data-dir or --config as to it.',
   },
   {
     name: 'check-data',

@@ -2,13 +2,15 @@
 // codes are: 0 for success, 1 if the broker could not start or had to stop, 2 for a mistake in the command
 // line or the configuration, 70 if a shard has crashed. The help of `check-data` lists those of that command.
 
-import { readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { isClustered } from '../../shared/config/cluster-settings.ts'
+import { usesStandby } from '../../shared/config/standby-settings.ts'
 import { compileAhead } from '../../shared/system/optimizer.ts'
 import type { ConfigSources, LoadedConfig } from '../node/config/load.ts'
 import type { RunningNode } from '../node/supervisor/node.ts'
 import type { EarlyThread } from '../node/supervisor/thread.ts'
 import { dropEarlyThread, offerEarlyThread } from '../node/supervisor/thread.ts'
+import { standbyStateFile } from '../store/files/layout.ts'
 import type { BackupArguments } from './backup.ts'
 import type { Values } from './command-line.ts'
 import type { NodeCommandName } from './node-command-table.ts'
@@ -36,6 +38,7 @@ interface Options
     TestServerOptions,
     Partial<SelfSignedOptions> {
   readonly check?: true
+  readonly stopPrimary?: true
   readonly shards?: string
   readonly ignore?: readonly string[]
   readonly nodes?: string
@@ -55,6 +58,8 @@ const actions: Record<NodeCommandName, (options: Options, ...given: string[]) =>
     backup,
     restore,
     reshard,
+    'standby status': (options) => standby('status', options),
+    'standby promote': (options) => standby('promote', options),
     'check-data': (_options, dir) => checkData(dir),
   }
 
@@ -83,6 +88,19 @@ async function restore(options: Options, dir: string): Promise<void> {
 async function reshard(options: Options, shards: string): Promise<void> {
   const loaded = await load(options)
   if (loaded !== undefined) await (await import('./reshard.ts')).runReshard(shards, loaded)
+}
+
+async function standby(op: 'status' | 'promote', options: Options): Promise<void> {
+  const loaded = await load(options)
+  if (loaded === undefined) return
+  try {
+    const request = { op, stopsPrimary: options.stopPrimary === true }
+    const { facts, lines } = await (await loadCluster()).standby.ask(loaded.config, request)
+    process.stdout.write(`${options.json ? JSON.stringify(facts) : lines.join('\n')}\n`)
+  } catch (error) {
+    process.stderr.write(`warren: ${(error as Error).message}\n`)
+    process.exitCode = 1
+  }
 }
 
 async function doctor(options: Options): Promise<void> {
@@ -114,16 +132,21 @@ export async function start(options: ConfigOptions): Promise<RunningNode | undef
   if (loaded === undefined) return undefined
   const { limitAllocator } = await import('../node/supervisor/memory-plan.ts')
   limitAllocator(loaded.config)
+  // A standby whose settings were removed must not start as an empty broker.
+  const hasSites =
+    usesStandby(loaded.config) || existsSync(standbyStateFile(loaded.config.data_dir))
+  const site = hasSites ? (await loadCluster()).standby : undefined
+  await site?.awaitPromotion(loaded, dropEarlyThread)
   if (isClustered(loaded.config)) {
     dropEarlyThread()
     if (loaded.config['cluster.standby']) compileAhead()
-    return (await loadCluster()).runClusterNode(loaded)
+    return (await loadCluster()).runClusterNode(loaded, site?.linkOfMember(loaded.config))
   }
   const { runNode } = await import('../node/supervisor/node.ts')
-  return runNode(loaded).finally(dropEarlyThread)
+  return runNode(loaded, undefined, site?.linkOfSingleNode(loaded.config)).finally(dropEarlyThread)
 }
 
-/** The code for clusters is a file of its own, which a single node does not load. */
+/** The code for clusters is a file of its own, which a single node loads only for a standby. */
 async function loadCluster() {
   return (await import('../cluster/node/commands.ts')).clusterCommands
 }

@@ -45,6 +45,7 @@ import type { ClientService } from './client-service.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import { knownFacts, readClusterFacts, writeIdentity } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
+import type { ClusterStandbyLink, LinkedMember } from './cluster-standby-link.ts'
 import type { MembersAnswer } from './formation.ts'
 import { readFrame, writeFrame } from './frames.ts'
 import { FreeSpaceWatch } from './free-space-watch.ts'
@@ -78,6 +79,7 @@ export interface ClusterNodeParts {
   /** `plan.members` has changed. */
   readonly onMembers: () => void
   readonly service: ClientService
+  readonly standby: ClusterStandbyLink | undefined
   readonly onFatal: (text: string) => void
 }
 
@@ -176,6 +178,7 @@ export class ClusterNode {
       log: parts.loaded.config['cluster.leaders'] === 1 ? log : logWithGroup,
       directory: { ...directory, replica: replicaFolder(directory.path, group) },
       leaders: this.leaders,
+      onBlock: (before, block) => parts.standby?.onBlock(group, before, block),
       memory: this.memory,
       addressOf: (name) => this.addressOf(name),
       facts: (now) => this.facts(now),
@@ -338,6 +341,16 @@ export class ClusterNode {
     return broker.ask((port) => ({ mail: 'admin', command, port }))
   }
 
+  forStandby(): LinkedMember {
+    return {
+      log: this.parts.log,
+      admin: (command) => this.admin(command),
+      facts: () => this.cluster,
+      openToLeader: (group, purpose) => this.group(group).openForStandby(purpose),
+      head: (group) => this.group(group).head(),
+    }
+  }
+
   /** Connects an HTTP client of this node with the leader. Throws with the reason if there is none. */
   async forward(protocol: string, client: Socket, since: number): Promise<void> {
     const { remoteAddress, remotePort = 0, localAddress = '', localPort = 0 } = client
@@ -371,6 +384,8 @@ export class ClusterNode {
         list: this.parts.plan.members,
       } satisfies MembersAnswer)
       socket.destroySoon()
+    } else if (request.purpose === 'standby') {
+      if (this.parts.standby?.serve(socket) !== true) socket.destroy()
     } else if (request.purpose === 'drain') {
       this.drained = request.drained
       socket.destroySoon()

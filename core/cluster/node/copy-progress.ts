@@ -12,20 +12,22 @@ const inMegabytes = (bytes: number): string => `${Math.ceil(bytes / 1e6)} MB`
 export class CopyProgress implements SnapshotWatcher {
   private readonly log: Log
   private readonly freeBytes: () => Promise<number | undefined>
+  private readonly source: string
   private readonly done = { copied: 0, kept: 0 }
   /** It is 0 until the leader has told it. */
   private bytes = 0
   private loggedAt: number = performance.now()
 
-  constructor(log: Log, freeBytes: () => Promise<number | undefined>) {
+  constructor(log: Log, freeBytes: () => Promise<number | undefined>, source = 'the leader') {
     this.log = log
+    this.source = source
     this.freeBytes = freeBytes
   }
 
   /** Each change of this text is sent to all nodes at once, so it has whole percents only. */
   get status(): string {
     const { bytes, done } = this
-    const text = 'it copies the data from the leader'
+    const text = `it copies the data from ${this.source}`
     if (bytes === 0) return text
     return `${text} (${Math.floor((100 * (done.copied + done.kept)) / bytes)} % of ${inMegabytes(bytes)})`
   }

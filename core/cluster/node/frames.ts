@@ -21,9 +21,9 @@ export function writeFrame(socket: Duplex, value: unknown): Promise<void> {
 }
 
 /** The other side has proved that it knows the secret, so the shape of its frames is trusted. */
-export async function readFrame<T>(socket: Duplex): Promise<T> {
+export async function readFrame<T>(socket: Duplex, bytesMax: number = frameBytesMax): Promise<T> {
   const size = (await readBytes(socket, 4)).readUInt32LE()
-  if (size === 0 || size > frameBytesMax) throw new Error(`a frame of ${size} bytes is not valid`)
+  if (size === 0 || size > bytesMax) throw new Error(`a frame of ${size} bytes is not valid`)
   return unpack<T>(await readBytes(socket, size))
 }
 

@@ -30,6 +30,8 @@ export type LinkRequest =
   | { readonly purpose: 'snapshot'; readonly group: number }
   /** The requests of a backup follow, for the leader (see backup-link.ts). */
   | { readonly purpose: 'backup'; readonly group: number }
+  /** The channels of a standby at another site follow, for a leader (core/cluster/node/standby/cluster-primary.ts). */
+  | { readonly purpose: 'standby' }
   | PeerRequest
   /** The leader of the group is to hand it over, to the holder that it chooses unless `to` names one. */
   | { readonly purpose: 'handOver'; readonly group: number; readonly to?: string }
@@ -70,7 +72,7 @@ interface Hello {
 const protocolVersion = 9
 
 /** With TLS 1.3, a server could present a certificate in place of the key. This cipher allows only the key. */
-const options = {
+export const pskOptions = {
   ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
   maxVersion: 'TLSv1.2',
   // Some systems prefer P-384, with which a handshake takes four times as long, on the thread that carries all messages.
@@ -114,7 +116,7 @@ export class NodeLinks {
   private readonly key: Buffer
   private readonly terms: string = `protocol ${protocolVersion}`
   /** Node.js would make one for each connection. */
-  private readonly secureContext: SecureContext = createSecureContext(options)
+  private readonly secureContext: SecureContext = createSecureContext(pskOptions)
   /** A node that is down is asked for again and again, also while a name server is silent. */
   private readonly lookup: LookupFunction = socketLookup(sharedLookups(lookup))
   /** Open connections of both directions, with the name of the other node. */
@@ -145,7 +147,7 @@ export class NodeLinks {
     }
     const limit = new HandshakeLimit()
     const server = createServer(
-      { ...options, noDelay: true, pskCallback: () => this.key, handshakeTimeout: handshakeMs },
+      { ...pskOptions, noDelay: true, pskCallback: () => this.key, handshakeTimeout: handshakeMs },
       (socket) => {
         socket.on('error', () => {})
         limit.onProved(socket)
@@ -210,8 +212,7 @@ export class NodeLinks {
     } catch (error) {
       socket.destroy()
       if (request.purpose === 'pings' && this.addresses.get(to) === known) this.addresses.delete(to)
-      const isKey = /BAD_RECORD_MAC|DECRYPT/.test((error as NodeJS.ErrnoException).code ?? '')
-      throw isKey ? new Error('it has another cluster.secret') : error
+      throw isWrongKey(error) ? new Error('it has another cluster.secret') : error
     } finally {
       clearTimeout(timer)
     }
@@ -234,7 +235,7 @@ export class NodeLinks {
 
   private dial({ name, host, port }: NodeAddress): Socket {
     const socket = connect({
-      ...options,
+      ...pskOptions,
       secureContext: this.secureContext,
       host: this.addresses.get(name) ?? host,
       port,
@@ -261,6 +262,10 @@ export class NodeLinks {
     this.sockets.set(socket, name)
     socket.once('close', () => this.sockets.delete(socket))
   }
+}
+
+export function isWrongKey(error: unknown): boolean {
+  return /BAD_RECORD_MAC|DECRYPT/.test((error as NodeJS.ErrnoException).code ?? '')
 }
 
 /** Both the refusing and the refused node add it, since the other one may be of a version that does not. */

@@ -37,12 +37,9 @@ export async function restoreIntoCluster(
   if (shards % groups !== 0)
     throw new Error(`the shards must be a multiple of the ${groups} groups (cluster.leaders)`)
   const target = new TargetFolder(dataDir, 'stop all nodes, and move their data aside')
-  const replica = replicaFolder(dataDir)
-  const files = replicaFiles(replica)
-  const replicas = Array.from({ length: groups }, (_, group) => replicaFolder(dataDir, group))
+  const files = replicaFiles(replicaFolder(dataDir))
   try {
     const restored = await restore(backup, files, { ...options, shards })
-    moveShards(replicas, shards)
     const journal = new MetadataJournal(nodeDisk, journalFile(files))
     journal.close()
     await toRowFile(metadataFolder(files), journal.found)
@@ -50,22 +47,36 @@ export async function restoreIntoCluster(
     // Nodes with the same id and position count as replicas of each other, so all that decides the files goes into it.
     const origin = [restored.manifest, shards, groups, warrenVersion]
     const clusterId = checksumOf([Buffer.from(JSON.stringify(origin))])
-    const id = { epoch: restoredEpoch, number: Number.parseInt(clusterId.slice(0, 12), 16) }
-    const position: ReplicaPosition = { id, seen: [0, 0], ops: 0 }
-    replaceFile(
-      nodeDisk,
-      factsFile(replica),
-      Buffer.from(JSON.stringify({ ...readClusterFacts(replica), clusterId, groups })),
-    )
-    for (const each of replicas.toReversed()) {
-      nodeDisk.syncFolder(replicaFiles(each))
-      target.write(`${basename(each)}/checkpoint`, [Buffer.from(JSON.stringify(position))])
-    }
+    foundCluster(dataDir, groups, clusterId, (path, text) => target.write(path, [text]))
     target.handOver()
     return restored
   } catch (error) {
-    for (const each of replicas) nodeDisk.removeFolder(each)
+    for (let group = 0; group < groups; group++)
+      nodeDisk.removeFolder(replicaFolder(dataDir, group))
     throw error
+  }
+}
+
+/**
+ * Makes the files of a broker, which are in the first replica and have their tables as rows, the data with which a
+ * cluster begins. `clusterId` is in hex. `write` has to store a new file durably, by its path from `dataDir` on.
+ */
+export function foundCluster(
+  dataDir: string,
+  groups: number,
+  clusterId: string,
+  write: (path: string, content: Buffer) => void,
+): void {
+  const replica = replicaFolder(dataDir)
+  const replicas = Array.from({ length: groups }, (_, group) => replicaFolder(dataDir, group))
+  const facts = { ...readClusterFacts(replica), clusterId, groups }
+  const id = { epoch: restoredEpoch, number: Number.parseInt(clusterId.slice(0, 12), 16) }
+  const position: ReplicaPosition = { id, seen: [0, 0], ops: 0 }
+  moveShards(replicas, facts.shards ?? 1)
+  replaceFile(nodeDisk, factsFile(replica), Buffer.from(JSON.stringify(facts)))
+  for (const each of replicas.toReversed()) {
+    nodeDisk.syncFolder(replicaFiles(each))
+    write(`${basename(each)}/checkpoint`, Buffer.from(JSON.stringify(position)))
   }
 }
 

@@ -7,6 +7,7 @@ import type { ClusterMember } from '../../../shared/cluster.ts'
 import { registryGroup } from '../../../shared/placement.ts'
 import { DataDirectoryError } from '../../store/files/node-directory.ts'
 import type { Survivors } from '../../store/files/thread-storage.ts'
+import type { BlockId } from '../../store/format/feed-record.ts'
 import { feedStart } from '../../store/format/feed-record.ts'
 import { lacksBlocks } from '../rules/epoch-ends.ts'
 import type { NodeAddress } from '../rules/member-list.ts'
@@ -32,7 +33,7 @@ import { Replication } from './replication.ts'
 
 export interface ShardGroupParts
   extends Omit<LeadershipParts, 'membership' | 'replication'>,
-    Pick<ReplicationParts, 'nats'> {
+    Pick<ReplicationParts, 'nats' | 'onBlock'> {
   readonly links: NodeLinks
   readonly service: ClientService
   readonly addressOf: (name: string) => NodeAddress
@@ -285,6 +286,21 @@ export class ShardGroup {
     await onLeader(leader)
     if (leader === this.parts.plan.own.name) await this.serve(request, backup)
     else relay(backup, await this.openToLeader(leader, request), () => true)
+  }
+
+  /** See LinkedMember. A node that no longer leads can still finish a snapshot. */
+  async openForStandby(purpose: 'standby' | 'snapshot'): Promise<Socket> {
+    const { links, addressOf, group } = this.parts
+    const leader = await this.awaitLeader()
+    if (purpose === 'standby') return this.openToLeader(leader, { purpose })
+    return links.open(addressOf(leader), { purpose, group })
+  }
+
+  /** See LinkedMember. */
+  head(): BlockId {
+    if (this.held === undefined || this.broker?.state !== 'serving' || !this.hasLease())
+      throw new Error('the leader of its cluster has changed')
+    return this.held.replication.position
   }
 
   openToLeader(leader: string, request: LinkRequest): Promise<Socket> {

@@ -45,6 +45,7 @@ import type { ClusterNodeParts } from './cluster-node.ts'
 import { ClusterNode } from './cluster-node.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { bindHostOf, deriveKey, groupsOfNewCluster, readSeeds } from './cluster-plan.ts'
+import type { ClusterStandbyLink } from './cluster-standby-link.ts'
 import { refuseIfDiverged } from './divergence.ts'
 import type { Founding } from './formation.ts'
 import { Formation } from './formation.ts'
@@ -52,13 +53,19 @@ import { writeFrame } from './frames.ts'
 import { NodeLinks } from './node-links.ts'
 
 /** Runs the node until the process ends. */
-export function runClusterNode(loaded: LoadedConfig): Promise<RunningNode> {
-  return start(loaded).catch((error: Error) =>
+export function runClusterNode(
+  loaded: LoadedConfig,
+  standby?: ClusterStandbyLink,
+): Promise<RunningNode> {
+  return start(loaded, standby).catch((error: Error) =>
     fail((isNoSpace(error) ? unusableDirectory(loaded.config.data_dir, error) : error).message),
   )
 }
 
-async function start(asked: LoadedConfig): Promise<RunningNode> {
+async function start(
+  asked: LoadedConfig,
+  standby: ClusterStandbyLink | undefined,
+): Promise<RunningNode> {
   useSmallBufferPool()
   const seeds = readSeeds(asked.config)
   const unmet = unmetRequirements(asked.config)
@@ -124,14 +131,11 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
     },
     warnings: [],
   }
-  control = new NodeControl({
-    loaded: asked,
-    config: { ...loaded.config, shards },
-    nodeLog,
-    auditLog,
-  })
-  const parts = { loaded, plan, directory, links, log, audit, control, certificates }
+  const withShards = { ...loaded.config, shards }
+  control = new NodeControl({ loaded: asked, config: withShards, nodeLog, auditLog, standby })
+  const parts = { loaded, plan, directory, links, log, audit, control, certificates, standby }
   running = createMember(parts, listeners)
+  await standby?.start(running.node.forStandby())
   await running.server.start(running.node.awaitOwnCluster())
   await running.node.start()
   return running.node
@@ -190,7 +194,15 @@ interface RunningMember {
 function createMember(
   parts: Pick<
     ClusterNodeParts,
-    'loaded' | 'plan' | 'directory' | 'links' | 'log' | 'audit' | 'control' | 'certificates'
+    | 'loaded'
+    | 'plan'
+    | 'directory'
+    | 'links'
+    | 'log'
+    | 'audit'
+    | 'control'
+    | 'certificates'
+    | 'standby'
   >,
   listeners: ClientListeners,
 ): RunningMember {

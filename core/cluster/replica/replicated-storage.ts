@@ -1,4 +1,4 @@
-// What a thread of the leader loads in order to write (see core/store/files/thread-storage.ts).
+// What a thread of the leader, or of a single node with a standby, loads in order to write (see core/store/files/thread-storage.ts).
 
 import { BroadcastChannel } from 'node:worker_threads'
 import type { Disk } from '../../store/files/disk.ts'
@@ -8,7 +8,10 @@ import { PreloadChannel } from './preload-channel.ts'
 import { replicatedDisk } from './replicated-disk.ts'
 import { RowFile } from './row-file.ts'
 import { StartSignal } from './start-signal.ts'
+import { tappedStorage } from './tap.ts'
 import { WriteBuffer } from './write-buffer.ts'
+
+export const openTappedStorage: typeof tappedStorage = tappedStorage
 
 export function openReplicatedStorage(start: ReplicationStart): ThreadStorage {
   const disk = openReplicatedDisk(start)

@@ -121,7 +121,12 @@ export async function runNode(
       const toImport = await definitions
       // They can be large, and nobody needs them afterwards.
       definitions = undefined
-      const problem = await standby?.start({ log, admin: (command) => supervisor.admin(command) })
+      const problem = await standby
+        ?.start({ log, admin: (command) => supervisor.admin(command) })
+        .then(
+          () => undefined,
+          ({ message }: Error) => message,
+        )
       return problem ?? prepareForClients(toImport, config, supervisor, log, leader)
     },
     onReady: () => {

@@ -28,6 +28,16 @@ export function reshardFolder(dataDir: string): string {
   return join(dataDir, 'reshard')
 }
 
+/** The files of a standby at another site, or what its primary keeps for it (core/cluster/node/standby/standby-folder.ts). */
+export function standbyFolder(dataDir: string): string {
+  return join(dataDir, 'standby')
+}
+
+/** Exists only in the data directory of a standby, also after its promotion. */
+export function standbyStateFile(dataDir: string): string {
+  return join(standbyFolder(dataDir), 'state.json')
+}
+
 /** All that is declared. */
 export function metadataFolder(dataDir: string): string {
   return join(dataDir, 'metadata')

@@ -1,6 +1,6 @@
 // Where the threads of a broker write: to the local disk, or on the leader of a cluster to the disks of all
 // nodes. The code for that (core/cluster/replica/) is loaded by its path, so a single node does not load it.
-// Nor does it load the tap for a standby at another site (core/standby/tap.ts), unless it has one.
+// Nor does it load the tap for a standby at another site (core/cluster/replica/tap.ts), unless it has one.
 
 import { createRequire } from 'node:module'
 import { getEnvironmentData } from 'node:worker_threads'

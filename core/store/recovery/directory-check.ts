@@ -154,7 +154,7 @@ function sayUnknown(path: string, shards: number, findings: Findings): void {
       findings.problem(`${join(path, name)}: there are ${shards} shards, numbered from 0`)
     } else if (
       shard === undefined &&
-      !/^(?:node\.json|clean-stop|(metadata|keyed|journal)(-begun)?|local-token|log|scratch|lock.*)$/.test(
+      !/^(?:node\.json|clean-stop|(metadata|keyed|journal)(-begun)?|local-token|log|scratch|standby|lock.*)$/.test(
         name,
       )
     ) {

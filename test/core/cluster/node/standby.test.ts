@@ -1,230 +1,142 @@
-// When a node starts and stops its broker. The broker is a stand-in, and the tests set the time.
+// The changes of a primary on their way into the files of a standby.
 
-import { expect, test, vi } from 'vitest'
-import type { LeadershipParts } from '../../../../core/cluster/node/leadership.ts'
-import { Leadership } from '../../../../core/cluster/node/leadership.ts'
-import type { NodeStatus } from '../../../../core/cluster/rules/membership.ts'
-import { Membership } from '../../../../core/cluster/rules/membership.ts'
-import { createLog } from '../../../../shared/log.ts'
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { BlockHistory } from '../../../../core/cluster/node/standby/block-history.ts'
+import type { Spool } from '../../../../core/cluster/node/standby/spool.ts'
+import { StandbyStore } from '../../../../core/cluster/node/standby/standby-store.ts'
+import { decodeOp, FileOpKind, splitOps } from '../../../../core/cluster/replica/file-op.ts'
+import { OpRing } from '../../../../core/cluster/replica/op-ring.ts'
+import { tappedDisk } from '../../../../core/cluster/replica/tap.ts'
+import type { Disk } from '../../../../core/store/files/disk.ts'
+import { Random } from '../../../sim/random.ts'
 
-/** The node `own` of a, b and c. All name a as the leader. */
-function nodeOf(own: string, config: object = {}, changes: Partial<NodeStatus> = {}, group = 0) {
-  const memory = { memoryUsed: 10, memoryLimit: 100 }
-  const membership = new Membership(own, ['a', 'b', 'c'], 1500)
-  const [maintain, pauseTimers, stop, terminate] = [vi.fn(), vi.fn(), vi.fn(), vi.fn()]
-  const calls = { pauseTimers, stop, terminate }
-  const broker = { state: 'serving', post: () => {}, updateTlsFiles: () => {}, ...calls }
-  const activate = vi.fn(function (this: { isActivated: boolean }) {
-    this.isActivated = true
-  })
-  const createBroker = vi.fn(() => ({ ...broker, isActivated: false, activate }))
-  const leadership = new Leadership({
-    group,
-    membership,
-    plan: { own: { name: own }, timeoutMs: 1500 },
-    replication: { maintain },
-    loaded: { config },
-    log: createLog(() => {}),
-    describeMembers: () => [],
-    describeGroup: () => [],
-    onMaintenance: () => {},
-    onChange: () => {},
-  } as unknown as LeadershipParts)
-  Object.assign(leadership, own === 'a' ? { broker } : { createBroker })
-  const start = performance.now() + 1000
-  /** Hears the nodes with these letters, and acts. Returns the successor. */
-  const at = (ms: number, heard: string, isPrepared = false): string | undefined => {
-    const common = { leader: 'a', timeoutMs: 1500, position: { epoch: 65, number: 1 }, isPrepared }
-    const status = (name: string) =>
-      ({
-        ...common,
-        name,
-        epoch: name === 'a' ? 65 : 0,
-        inService: true,
-        serving: true,
-        process: memory,
-        ...changes,
-      }) as NodeStatus
-    for (const name of heard) membership.hear(status(name), start + ms, start + ms)
-    leadership.update(status(own), start + ms)
-    return leadership.successor(start + ms)
+const root = mkdtempSync(join(tmpdir(), 'warren-standby-'))
+afterAll(() => rmSync(root, { recursive: true }))
+const seeds = [1, 2, 3]
+
+test.each(seeds)('a ring gives its ops in order, or says that they are gone (seed %i)', (seed) => {
+  const [random, ring] = [new Random(seed), OpRing.create(4096)]
+  const outcomes = new Set<string>()
+  for (let step = 0, at = 0; step < 500; step++) {
+    const sent = Array.from({ length: random.between(1, 12) }, (_, index) => ({
+      kind: FileOpKind.write,
+      path: `${step}`,
+      position: index,
+      data: Buffer.alloc(random.between(1, 800), step),
+    }))
+    ring.append(sent)
+    const isLost = (ring.head - at) * 4 > 4096 - 24
+    const got = []
+    for (
+      let read = ring.read(at, ring.head);
+      read && at < ring.head;
+      read = ring.read(at, ring.head)
+    ) {
+      got.push(...splitOps(read.ops).map(decodeOp))
+      at = read.end
+    }
+    expect(got).toEqual(isLost ? [] : sent)
+    outcomes.add(isLost ? 'lost' : 'read')
+    at = ring.head
   }
-  const follow = (from: number, to: number): void => {
-    for (let ms = from; ms <= to; ms += 200) at(ms, 'ac')
+  expect(outcomes.size).toBe(2)
+})
+
+test('a history leads from one epoch into the next, and forgets the oldest blocks of any group', () => {
+  const history = new BlockHistory(10_000)
+  const ops = Int32Array.of(2 << 8, 0, ...new Int32Array(500).fill(7))
+  const id = (epoch: number, number: number) => ({ epoch, number })
+  for (let number = 1; number <= 50; number++) {
+    history.add(number % 2, id(2, number - 1), { id: id(2, number), ops })
+    expect(history.next(number % 2, id(2, number - 1))?.ops).toHaveLength(2000)
   }
-  return { leadership, at, follow, activate, createBroker, maintain, memory, ...calls }
+  history.add(0, id(2, 50), { id: id(5, 1), ops })
+  expect(history.next(0, id(2, 50))?.id).toEqual(id(5, 1))
+  expect(history.next(1, id(2, 50))).toBeUndefined()
+  expect(history.next(0, id(2, 47))?.id).toEqual(id(2, 48))
+  expect(history.next(1, id(2, 46))).toBeUndefined()
+})
+
+function changeFiles(disk: Disk, folder: string, random: Random): void {
+  const anyPath = (): string => join(folder, 'shard-0', String(random.between(1, 4)))
+  disk.makeFolder(join(folder, 'shard-0'))
+  for (let step = 0; step < 20; step++) {
+    const [path, other, act] = [anyPath(), anyPath(), random.between(0, 9)]
+    if (act === 0) disk.remove(path)
+    else if (act === 1 && existsSync(path) && path !== other) disk.rename(path, other)
+    else if (act === 2 && existsSync(path)) disk.rename(path, join(folder, 'trash'))
+    else {
+      const [fd, bytes] = [disk.open(path, true), Buffer.alloc(random.between(1, 3000), step)]
+      if (act === 3) disk.truncate(fd, bytes.length)
+      else disk.write(fd, bytes, bytes.length, random.between(0, 3000))
+      disk.close(fd)
+    }
+  }
 }
 
-test.each([
-  ['the first in line', 'b', 'c', 1],
-  ['the second in line', 'c', 'b', 0],
-  ['a node that hears nobody', 'b', '', 0],
-])('when the leader is silent for half of the timeout: %s', (_, own, other, brokers) => {
-  const { at, createBroker } = nodeOf(own)
-  at(0, `a${other}`)
-  at(700, other)
-  expect(createBroker).not.toHaveBeenCalled()
-  at(800, other)
-  expect(createBroker).toHaveBeenCalledTimes(brokers)
-})
-
-test('a leader that is late again and again costs one standby', () => {
-  const { at, createBroker, terminate } = nodeOf('b')
-  for (let ms = 0; ms < 5000; ms += 1000) {
-    at(ms, 'ac')
-    at(ms + 900, 'c')
-  }
-  expect(createBroker).toHaveBeenCalledOnce()
-  expect(terminate).toHaveBeenCalledOnce()
-})
-
-const withStandby = { 'cluster.standby': true, 'cluster.leaders': 1 }
-const withThreeLeaders = { ...withStandby, 'cluster.leaders': 3 }
-
-test('a follower keeps a standby, and activates it when it is named as the successor', () => {
-  const changes = {}
-  const { activate, createBroker, follow, terminate } = nodeOf('b', withStandby, changes)
-  follow(0, 2000)
-  expect(createBroker).not.toHaveBeenCalled()
-  follow(2000, 60_000)
-  expect(createBroker).toHaveBeenCalledOnce()
-  expect(activate).not.toHaveBeenCalled()
-  Object.assign(changes, { successor: 'b' })
-  follow(60_000, 61_000)
-  expect(activate).toHaveBeenCalledWith(true)
-  expect(createBroker).toHaveBeenCalledOnce()
-  expect(terminate).not.toHaveBeenCalled()
-})
-
-test('a leader that is only late does not cost a follower its standby', () => {
-  const { at, createBroker, follow, terminate } = nodeOf('b', withStandby)
-  follow(0, 4000)
-  at(4900, 'c')
-  follow(5000, 9000)
-  expect(createBroker).toHaveBeenCalledOnce()
-  expect(terminate).not.toHaveBeenCalled()
-})
-
-test('a standby that was activated in vain is replaced', () => {
-  const changes = { successor: 'b' }
-  const { createBroker, follow, terminate } = nodeOf('b', withStandby, changes)
-  follow(0, 4000)
-  changes.successor = 'c'
-  follow(5000, 9000)
-  expect(terminate).toHaveBeenCalledOnce()
-  expect(createBroker).toHaveBeenCalledTimes(2)
-})
-
-function refuseThread(): never {
-  throw new Error('EAGAIN')
+function filesIn(folder: string): Record<string, string> {
+  const shard = join(folder, 'shard-0')
+  const names = statSync(shard, { throwIfNoEntry: false }) ? readdirSync(shard) : []
+  return Object.fromEntries(names.map((name) => [name, readFileSync(join(shard, name), 'hex')]))
 }
 
-test('a follower that gets no thread goes on, and tries less and less often', () => {
-  const { createBroker, follow, leadership } = nodeOf('b', withStandby)
-  createBroker.mockImplementation(refuseThread)
-  follow(0, 60_000)
-  expect(createBroker).toHaveBeenCalledTimes(4)
-  expect(leadership.hasFailedLately(performance.now())).toBe(false)
-  createBroker.mockReset()
-  follow(60_000, 100_000)
-  expect(leadership.standby).toBeDefined()
-})
+test.each(seeds)(
+  'after a crash, a standby has a whole step or none of it (seed %i)',
+  async (seed) => {
+    const random = new Random(seed)
+    const [primary, dataDir] = [mkdtempSync(join(root, 'p')), mkdtempSync(join(root, 's'))]
+    const [folder, ring] = [join(dataDir, 'standby'), OpRing.create(2 ** 20)]
+    const disk = tappedDisk(primary, ring)
+    const open = async (): Promise<StandbyStore> => {
+      const store = new StandbyStore(dataDir, 1, (error) => expect.unreachable(String(error)))
+      await store.recover()
+      return store
+    }
+    const receive = (store: StandbyStore): Spool => {
+      const spool = store.newSpool()
+      for (let at = store.positions()[0]?.number ?? 0; at < ring.head;) {
+        const { ops, end } = ring.read(at, ring.head) as { ops: Int32Array; end: number }
+        spool.add(0, { id: { epoch: 1, number: end }, ops: new Uint8Array(ops.buffer) })
+        at = end
+      }
+      return spool
+    }
+    const files = (): Record<string, string> => filesIn(join(folder, 'replica', 'files'))
+    let store = await open()
+    changeFiles(disk, primary, random)
+    await store.step(receive(store))
+    for (let round = 0; round < 4; round++) {
+      const before = filesIn(primary)
+      changeFiles(disk, primary, random)
+      receive(store).close()
+      store.close()
+      store = await open()
+      expect(files()).toEqual(before)
 
-test('a successor that gets no thread lets the leader choose another one', () => {
-  const { createBroker, follow, leadership } = nodeOf('b', withStandby, { successor: 'b' })
-  createBroker.mockImplementation(refuseThread)
-  follow(0, 2000)
-  expect(createBroker).toHaveBeenCalledOnce()
-  expect(leadership.hasFailedLately(0)).toBe(true)
-})
-
-test.each([
-  ['is only waiting', {}, false],
-  ['is activated', { successor: 'b' }, true],
-])('a standby ends while it %s', (_, changes, hasFailed) => {
-  const { follow, leadership } = nodeOf('b', withStandby, changes)
-  follow(0, 4000)
-  leadership['onExit'](1)
-  expect([leadership.standby, leadership.hasFailedLately(0)]).toEqual([undefined, hasFailed])
-})
-
-test.each([
-  ['it is turned off', { 'cluster.standby': false }, {}],
-  ['it takes no clients', {}, { inService: false }],
-  ['it could not lead', {}, { problem: 'its disk has stalled' }],
-  ['another node is taking over', {}, { serving: false }],
-])('a follower starts no standby if %s', (_, config, changes) => {
-  const { createBroker, follow } = nodeOf('b', { ...withStandby, ...config }, changes)
-  follow(0, 10_000)
-  expect(createBroker).not.toHaveBeenCalled()
-})
-
-test.each([
-  { group: 0, startsBelow: 50, endsAbove: 80 },
-  { group: 1, startsBelow: 30, endsAbove: 60 },
-])(
-  'the standby of group $group ends near the memory watermark, and comes back only far below it',
-  ({ group, startsBelow, endsAbove }) => {
-    const { createBroker, follow, memory, terminate } = nodeOf('b', withThreeLeaders, {}, group)
-    follow(0, 3400)
-    memory.memoryUsed = endsAbove - 5
-    follow(3400, 4000)
-    expect(terminate).not.toHaveBeenCalled()
-    memory.memoryUsed = endsAbove + 5
-    follow(4000, 5000)
-    expect(terminate).toHaveBeenCalledOnce()
-    memory.memoryUsed = startsBelow + 5
-    follow(5000, 20_000)
-    memory.memoryUsed = startsBelow - 5
-    follow(20_000, 25_000)
-    expect(createBroker).toHaveBeenCalledOnce()
-    follow(25_000, 27_000)
-    expect(createBroker).toHaveBeenCalledTimes(2)
+      // The step counts, and the checkpoint is from before it. The files have all of it or nothing.
+      const spool = receive(store)
+      cpSync(spool.path, join(dataDir, 'changes'))
+      cpSync(join(folder, 'replica', 'checkpoint'), join(dataDir, 'checkpoint'))
+      if (round % 2 === 0) await store.step(spool)
+      else spool.close()
+      store.close()
+      renameSync(join(dataDir, 'changes'), join(folder, 'changes'))
+      renameSync(join(dataDir, 'checkpoint'), join(folder, 'replica', 'checkpoint'))
+      store = await open()
+      expect(files()).toEqual(filesIn(primary))
+    }
+    store.close()
   },
 )
-
-test.each([
-  ['it is about to lead', withThreeLeaders, { successor: 'b' }],
-  ['there is only one leader', { 'cluster.leaders': 1 }, {}],
-])('a standby stays near the memory watermark if %s', (_, config, changes) => {
-  const { createBroker, follow, memory, terminate } = nodeOf(
-    'b',
-    { ...withStandby, ...config },
-    changes,
-  )
-  memory.memoryUsed = 95
-  follow(0, 4000)
-  expect(createBroker).toHaveBeenCalledOnce()
-  expect(terminate).not.toHaveBeenCalled()
-})
-
-test('a leader that wakes from a freeze moves no streams', () => {
-  const { at, maintain } = nodeOf('a')
-  at(0, 'bc')
-  at(5000, '')
-  expect(maintain).toHaveBeenCalledOnce()
-})
-
-test.each([
-  ['it is prepared', 4100, true],
-  ['the time is up', 60_000, false],
-])('a leader serves for a slow successor until %s', (_, ms, isPrepared) => {
-  const { at, leadership, pauseTimers, stop } = nodeOf('a')
-  leadership.handOver('drained', 'b')
-  expect(at(4000, 'bc')).toBe('b')
-  expect(pauseTimers).not.toHaveBeenCalled()
-  // What timers have set going gets a moment to reach its consumers.
-  for (const later of [0, 50]) at(ms + later, 'bc', isPrepared)
-  expect(stop).not.toHaveBeenCalled()
-  at(ms + 150, 'bc', isPrepared)
-  expect(pauseTimers).toHaveBeenCalledOnce()
-  expect(stop).toHaveBeenCalledOnce()
-})
-
-test('a leader whose successor goes away waits for another one', () => {
-  const { at, leadership, stop } = nodeOf('a')
-  leadership.handOver('drained', 'b')
-  at(0, 'bc')
-  expect(at(2000, 'c')).not.toBe('b')
-  expect(stop).not.toHaveBeenCalled()
-})
