@@ -5,7 +5,7 @@
 // shard than the channel's messages and settlements before it, these are fenced first: a fence is
 // answered when everything that came before it on that ring has arrived where it was routed.
 
-import type { ControlOp, OpOf, WireArguments } from '../../shared/bus/control.ts'
+import type { OpOf, WireArguments } from '../../shared/bus/control.ts'
 import type { GatewayLink } from '../../shared/bus/gateway-link.ts'
 import type {
   AnswerEvents,
@@ -460,7 +460,7 @@ export class BusChannel implements ConnectionPart, Unsent {
 
   /** Hands an answer to `sink`, or asks again where the queue is. */
   onAnswer<K extends RequestName>(op: OpOf<K>, answer: Answer<K>, sink: AnswerEvents<K>): void {
-    const asked: ControlOp = op
+    const asked: OpOf<RequestName> = op
     if (answer.error?.isElsewhere && asked.op !== 'consume' && 'queue' in asked)
       this.sendBehindOthers(this.connection.shardOf(asked.queue ?? ''), op, sink)
     else sink.onReply(answer)

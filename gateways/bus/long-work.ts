@@ -1,8 +1,10 @@
 // Divides what one request can cost into steps, between which the thread serves its other clients.
 
 import { assert } from '../../shared/assert.ts'
-import type { Gradual } from '../../shared/gradual.ts'
 import type { BusConnection } from './bus-connection.ts'
+
+/** As `Gradual`, but a step may give a promise that the next one has to wait for. */
+export type Work<T> = Generator<Promise<void> | undefined, T>
 
 /**
  * Does the first step at once, so that short work is not delayed. Nothing is read from the client until the last one is
@@ -10,14 +12,23 @@ import type { BusConnection } from './bus-connection.ts'
  */
 export function workInSteps<T>(
   bus: BusConnection,
-  work: Gradual<T>,
+  work: Work<T>,
   done?: (result: T) => void,
 ): void {
   const step = (): void => {
     const next = work.next()
     if (next.done === true) done?.(next.value)
-    else afterOthers(bus, step, () => work.return(undefined as T))
+    else if (next.value === undefined) afterOthers(bus, step, end)
+    else {
+      bus.beginWait()
+      void next.value.then(() => {
+        if (bus.closed) return end()
+        afterOthers(bus, step, end)
+        bus.endWait()
+      })
+    }
   }
+  const end = (): void => void work.return(undefined as T)
   step()
 }
 

@@ -15,6 +15,7 @@
 // The core begins with the size (4 bytes) and the msgpack of a BridgeStart.
 
 import type { CounterUpdate } from '../statistics/counter-copy.ts'
+import type { BatchQuestion } from '../stream/chunk-batch.ts'
 import { pack, unpack } from './control.ts'
 import type { GatewayMail, ThreadReport } from './mail.ts'
 import {
@@ -59,6 +60,20 @@ export type BridgeMeta =
   | { readonly meta: 'askPosition' }
   /** Its answer, which the gateway itself does not get. */
   | { readonly meta: 'position'; readonly epoch: number; readonly number: number }
+  /** To the leader of a cluster: a gateway's request `streamRead`. */
+  | {
+      readonly meta: 'askBatch'
+      readonly shard: number
+      readonly request: number
+      readonly question: BatchQuestion
+    }
+  /** The msgpack of its reply. */
+  | {
+      readonly meta: 'batch'
+      readonly shard: number
+      readonly request: number
+      readonly reply: Uint8Array
+    }
   /** To the leader of a shard group: asks what has changed in the counters of its shards. */
   | { readonly meta: 'askCounters'; readonly group: number; readonly told: number }
   | ({ readonly meta: 'counters' } & CounterUpdate)

@@ -15,7 +15,7 @@ import type { MarkCondition } from './mark-condition.ts'
 import { packr } from './packr.ts'
 import type { QueueAlter } from './queue-alter.ts'
 import type { Replies, RequestName } from './replies.ts'
-import type { StreamCopyOp, StreamOp } from './stream-op.ts'
+import type { StreamCopyOp, StreamOp, StreamReadOp } from './stream-op.ts'
 
 /** Arguments travel as field tables, with their wire types. */
 export type WireArguments = FieldTable
@@ -484,7 +484,9 @@ export type AccessQuestion =
     }
 
 /** The ops of that name. */
-export type OpOf<K extends ControlOp['op']> = ControlOp & { readonly op: K }
+export type OpOf<K extends (ControlOp | StreamReadOp)['op']> = (ControlOp | StreamReadOp) & {
+  readonly op: K
+}
 
 /** The number of a request. Its type names the op, so that only the answer to that op can be given. */
 export type RequestId<K extends RequestName> = number & { readonly asks?: K }
@@ -526,6 +528,8 @@ export type ShardEvent =
   | { readonly event: 'awaitsWrites'; readonly subscription: number; readonly shard: number }
   /** A stream subscription's turn has come, or goes (see StreamOp). */
   | { readonly event: 'consumerActive'; readonly consumer: number; readonly active: boolean }
+  /** In a cluster: from now on, the streams of the shard are read by `streamRead`, or from this node's files again. */
+  | { readonly event: 'streamsMoved'; readonly shard: number; readonly isRemote: boolean }
   /** The stream that the channel publishes to is gone. */
   | { readonly event: 'publisherEnded'; readonly channel: number }
   /** The connection waits until its backend has decided on these: see `permissionsAnswered`. */

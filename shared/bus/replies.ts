@@ -3,6 +3,7 @@
 import type { Refusal } from '../errors.ts'
 import type { QueueUse } from '../links/migration.ts'
 import type { FieldTable } from '../message/value.ts'
+import type { BatchAnswer } from '../stream/chunk-batch.ts'
 import type { Held } from '../stream/copy.ts'
 import type { OffsetSpec } from '../stream/log-cursor.ts'
 import type { StoredPassword } from '../topology/passwords.ts'
@@ -156,7 +157,9 @@ export interface Replies {
   }
   readonly streamTakeHeld: { readonly held: readonly Held[] }
   readonly streamStoreTracking: Done
+  readonly streamRead: BatchAnswer
   readonly streamStats: {
+    readonly id: number
     readonly first: number
     readonly end: WireStreamEnd
     readonly folder: string

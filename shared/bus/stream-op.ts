@@ -3,6 +3,7 @@
 // subscriptions, the gateway reads the stream's files itself, and the shard only says how far they
 // are complete.
 
+import type { BatchQuestion } from '../stream/chunk-batch.ts'
 import type { Relayed, Tracking } from '../stream/copy.ts'
 import type { OffsetSpec } from '../stream/log-cursor.ts'
 import type { Partitioning } from '../topology/super-streams.ts'
@@ -113,6 +114,9 @@ export type StreamOp =
       /** What a client is about to create. If only a beginning of that exists, the refusal has the reason `precondition`. */
       readonly wanted?: Partitioning
     }
+
+/** [owner] After the event `streamsMoved`. No shard sees it: the journal has the leader's node answer it. */
+export type StreamReadOp = { readonly op: 'streamRead' } & BatchQuestion
 
 /** [owner] Requests of a migration about a stream that it copies. */
 export type StreamCopyOp = {

@@ -49,6 +49,20 @@ export type OffsetSpec =
   | { readonly kind: 'first' | 'last' | 'next' }
   | { readonly kind: 'offset' | 'fromEnd' | 'timestamp'; readonly value: number }
 
+/** Where a cursor is. That means the same on all nodes of a cluster, since their files are alike. */
+export interface Place {
+  readonly kind: 'place'
+  /** The first offset of the segment; -1 before the first one. */
+  readonly base: number
+  readonly position: number
+  readonly startOffset: number
+}
+
+/** A reader is in a later segment than `end` if retention has removed that one before the reader has heard of it. */
+export function isAtEnd({ base, position }: Place, end: StreamEnd): boolean {
+  return base > end.base || (base === end.base && position >= end.position)
+}
+
 /** The same start, in a form that does not move when the stream grows. */
 export function fixedStart(
   spec: OffsetSpec,
@@ -109,7 +123,8 @@ export class LogCursor {
    * Goes to where `spec` says. If that is before the first message or behind the last one, it goes
    * there.
    */
-  attach(spec: OffsetSpec, end: StreamEnd): void {
+  attach(spec: OffsetSpec | Place, end: StreamEnd): void {
+    if (spec.kind === 'place') return this.resume(spec, end)
     for (let tries = 0; ; tries++) {
       try {
         return this.seek(spec, end)
@@ -117,6 +132,22 @@ export class LogCursor {
         // Retention may delete a file after the folder was listed and before the file is opened.
         if (tries === 3 || !isMissing(error)) throw error
       }
+    }
+  }
+
+  place(): Place {
+    const { base, position, startOffset } = this
+    return { kind: 'place', base, position, startOffset }
+  }
+
+  private resume({ base, position, startOffset }: Place, end: StreamEnd): void {
+    this.close()
+    this.startOffset = startOffset
+    try {
+      if (base >= 0) this.enter(base, position)
+    } catch (error) {
+      this.base = base
+      if (!isMissing(error) || !this.nextSegment(end)) throw error
     }
   }
 
@@ -141,7 +172,7 @@ export class LogCursor {
     for (;;) {
       if (this.base < 0 && !this.begin(end)) return 'end'
       const last = this.base >= end.base
-      if (last && this.position >= end.position) return 'end'
+      if (last && (this.base > end.base || this.position >= end.position)) return 'end'
       const at = window.find(this.fd, this.position, chunkHeaderBytes, this.limit(end), bytesMin)
       if (at >= 0 && this.header.read(window.bytes, at)) {
         const isWhole = this.position + this.header.size() <= this.limit(end)

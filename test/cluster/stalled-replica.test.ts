@@ -1,4 +1,4 @@
-// A node whose replica does not advance cannot serve readers of streams, and has to say so.
+// A node whose replica does not advance serves readers of streams from that of the leader.
 
 import { expect, onTestFinished, test } from 'vitest'
 import { isNightly } from '../support/nightly.ts'
@@ -7,7 +7,7 @@ import { TestCluster } from './cluster.ts'
 import { connectAmqp } from './publishers.ts'
 
 test.runIf(isNightly)(
-  'readers of the stream protocol are closed, other clients go on, and all can be read afterwards',
+  'readers of the stream protocol go on while the replica stands still, and after it has caught up',
   async () => {
     const [cluster, life] = [new TestCluster(), new AbortController()]
     onTestFinished(() => {
@@ -35,15 +35,14 @@ test.runIf(isNightly)(
     const freezing = setInterval(() => follower.signalNats('SIGSTOP'), 20)
     onTestFinished(() => clearInterval(freezing))
     follower.signalNats('SIGSTOP')
-    await publish('unseen')
-    await cluster.until('the reader is closed', () => reader.closed)
-    await cluster.until('the log says why', () => follower.output.includes('cannot serve streams'))
-    expect(reader.frames).toEqual([])
-    await publish('still confirmed')
+    const next = async (peer: StreamPeer) => String((await peer.next(Command.deliver)).body)
+    await publish('during')
+    for (const peer of [reader, await read()]) expect(await next(peer)).toContain('during')
 
     clearInterval(freezing)
     follower.signalNats('SIGCONT')
     await cluster.healthy()
-    expect(String((await (await read()).next(Command.deliver)).body)).toContain('unseen')
+    await publish('afterwards')
+    expect(await next(reader)).toContain('afterwards')
   },
 )

@@ -30,7 +30,13 @@ const heldItemBytes = 200
 
 export class GroupJournal {
   readonly toLeader: ItemWriter = new ItemWriter()
-  readonly replica: ReplicaWait = new ReplicaWait(() => this.toLeader.meta({ meta: 'askPosition' }))
+  readonly replica: ReplicaWait = new ReplicaWait(
+    () => this.toLeader.meta({ meta: 'askPosition' }),
+    (isRemote) => {
+      for (const [shard, journal] of this.shards)
+        journal.tellGateway({ event: 'streamsMoved', shard, isRemote })
+    },
+  )
   readonly shards: Map<number, ShardJournal> = new Map()
   /** Bits of `Alarm`, as the leader has told them. */
   alarms = 0
@@ -177,6 +183,7 @@ export class GroupJournal {
       },
       onMeta: (meta) => {
         if (meta.meta === 'position') replica.onLeaderAt(meta)
+        else if (meta.meta === 'batch') shards.get(meta.shard)?.onBatch(meta.request, meta.reply)
         else if (meta.meta === 'alarms') this.setAlarms(meta.alarms)
         else parts.toGateway.meta(meta)
       },
@@ -246,20 +253,6 @@ export class GroupJournal {
   private sendHeld(): void {
     this.heldBytes = 0
     for (const send of this.held.splice(0)) send()
-  }
-
-  /** Closes the connections that read streams from the replica of this node, or are about to. */
-  closeStreamReaders(reason: string): void {
-    const { close } = this.parts
-    const shards = [...this.shards.values()]
-    for (const { open } of shards)
-      for (const { op } of open.streamSubscriptions.values()) close(op.connection, reason)
-    for (const { connection, pass } of this.replica.takeAll()) {
-      if (connection === undefined) continue
-      const slot = connection.op.connection
-      if (shards.some(({ open }) => open.connections.get(slot) === connection)) close(slot, reason)
-      pass()
-    }
   }
 
   private hold(bytes: Uint8Array, send: () => void): void {

@@ -5,6 +5,7 @@ import { repeatAt } from '../../../shared/bus/bridge-wire.ts'
 import type { ControlOp, OpOf, ShardEvent } from '../../../shared/bus/control.ts'
 import { pack, unpack } from '../../../shared/bus/control.ts'
 import type { Replies } from '../../../shared/bus/replies.ts'
+import type { StreamReadOp } from '../../../shared/bus/stream-op.ts'
 import {
   deliverEntryAt,
   deliverWords,
@@ -79,6 +80,8 @@ export class ShardJournal {
       ...parts,
       open: this.open,
       tellGateway: (event) => this.tellGateway(event),
+      askLeader: (request, question) =>
+        parts.toLeader.meta({ meta: 'askBatch', shard, request, question }),
       ask: (connection, op) => this.ask(connection, op),
     })
     this.absent = new AbsentShard(shard, {
@@ -158,7 +161,8 @@ export class ShardJournal {
   }
 
   onGatewayRequest(request: number, payload: Uint8Array): void {
-    const given = unpack<ControlOp>(payload)
+    const given = unpack<ControlOp | StreamReadOp>(payload)
+    if (given.op === 'streamRead') return this.streams.read(request, given)
     if (this.absent.passesOn(request, given)) return
     // A detour may have opened it already.
     if (given.op === 'openChannel' && request === 0 && this.open.channels.has(given.channel)) return
@@ -240,7 +244,7 @@ export class ShardJournal {
     } else if (type === Record.streamAdvanced) {
       // The record is a part of a large chunk, which must not be kept for its sake.
       const copy = Buffer.from(record)
-      return this.parts.replica.hold({ pass: () => this.parts.toGateway.record(this.shard, copy) })
+      return this.parts.replica.hold(() => this.parts.toGateway.record(this.shard, copy))
     }
     this.parts.toGateway.record(this.shard, record)
   }
@@ -271,6 +275,11 @@ export class ShardJournal {
     if (down !== undefined) answer(pack({ error: down }))
     else if (op === undefined || error !== undefined || !leadsToFiles(op)) answer(payload)
     else this.streams.holdReply(op, unpack(payload), (local) => answer(pack(local)))
+  }
+
+  onBatch(request: number, reply: Uint8Array): void {
+    this.streams.onRead(request)
+    this.parts.toGateway.control(this.shard, Record.reply, request, reply)
   }
 
   onShardEvent(payload: Buffer): void {
@@ -479,6 +488,7 @@ export class ShardJournal {
   repeatUnanswered(): void {
     const { channels, consumers } = this.open
     this.streams.stopDisplaced()
+    this.streams.repeatReads()
     for (const { unconfirmed, uncommitted, hasFailed } of channels.values()) {
       if (hasFailed) continue
       for (const record of [...unconfirmed, ...uncommitted])

@@ -1,8 +1,10 @@
 // The part of a shard's journal for subscriptions of the stream protocol. Their gateway reads the files itself,
 // so it is told the folders of this node, and no more of a stream than this node has (see ReplicaWait).
+// Without a replica, the gateway asks for chunks, which the leader's node reads without troubling the shard.
 
 import type { ControlOp, OpOf, ShardEvent } from '../../../shared/bus/control.ts'
 import type { Replies } from '../../../shared/bus/replies.ts'
+import type { BatchQuestion } from '../../../shared/stream/chunk-batch.ts'
 import type { OpenSessions, StreamSubscription } from './open-sessions.ts'
 import type { ReplicaWait } from './replica-wait.ts'
 
@@ -12,6 +14,7 @@ export interface StreamJournalParts {
   /** Turns a path of the leader into that of the same file on this node. */
   readonly localPath: (path: string) => string
   readonly tellGateway: (event: ShardEvent) => void
+  readonly askLeader: (request: number, question: BatchQuestion) => void
   /** Sends a request of the journal. The connection is closed if it is refused. */
   readonly ask: (connection: number, op: ControlOp) => void
 }
@@ -29,6 +32,8 @@ export class StreamJournal {
   private readonly heldEvents: WeakMap<StreamSubscription, ShardEvent[]> = new WeakMap()
   /** Those that were active under the last leader, and have not yet been made so by this one. */
   private unconfirmed: Set<StreamSubscription> = new Set()
+  /** The requests for chunks that have no answer yet. A leader that hands over does not wait for them. */
+  private readonly reads: Map<number, BatchQuestion> = new Map()
 
   constructor(parts: StreamJournalParts) {
     this.parts = parts
@@ -49,7 +54,20 @@ export class StreamJournal {
       // The numbers of a closed connection may be those of another one by now.
       if (open.connectionOf(op) === connection) for (const event of events) tellGateway(event)
     }
-    replica.hold({ connection, pass })
+    replica.hold(pass)
+  }
+
+  read(request: number, question: BatchQuestion): void {
+    this.reads.set(request, question)
+    this.parts.askLeader(request, question)
+  }
+
+  onRead(request: number): void {
+    this.reads.delete(request)
+  }
+
+  repeatReads(): void {
+    for (const [request, question] of this.reads) this.parts.askLeader(request, question)
   }
 
   /** False if the event is not about such a subscription. */

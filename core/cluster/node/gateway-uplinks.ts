@@ -30,7 +30,7 @@ export interface Uplink {
 export interface Leaders {
   /** Throws if the group has no leader for now. `name` is that of the gateway. */
   connect(group: number, name: string): Promise<Uplink>
-  /** How much of the group's feed is in the replica of this node. */
+  /** How much of the group's feed is in the replica of this node. Without one, the epoch is 0. */
   position(group: number): BlockId
   /** Whether nothing is to wait for the group any longer (see GroupAbsence). */
   isAbsent(group: number): boolean
@@ -90,11 +90,14 @@ export class GatewayUplinks {
   flush(): void {
     const { journal, uplinks, parts } = this
     if (journal === undefined) return
+    const now = performance.now()
     for (const [number, group] of journal.groups) {
       const uplink = uplinks.get(number)
       group.setServing(uplink?.isServing() === true && uplink.socket.writable)
       group.isLocal = uplink?.isLocal === true
-      group.replica.onReplicaAt(parts.leaders.position(number))
+      const position = parts.leaders.position(number)
+      if (position.epoch === 0) group.replica.bypass()
+      else group.replica.onReplicaAt(position, now)
     }
     let [isAnyTaking, isAnyFull] = [false, false]
     for (const [number, group] of journal.groups) {

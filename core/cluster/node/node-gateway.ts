@@ -15,7 +15,6 @@ import { spawnGateway } from '../../node/supervisor/gateway-process.ts'
 import { nodeGatewayArenaBytes } from '../../node/supervisor/memory-plan.ts'
 import { SessionJournal } from '../failover/session-journal.ts'
 import type { CertificateWatch } from './certificate-watch.ts'
-import { ConditionTimer } from './condition-timer.ts'
 import type { Leaders } from './gateway-uplinks.ts'
 import { GatewayUplinks } from './gateway-uplinks.ts'
 
@@ -32,7 +31,6 @@ export interface GatewayParts {
   readonly onFatal: (text: string) => void
 }
 
-const lookMs = 50
 /** The gateway ends when the main thread was silent for so many times `cluster.failure_timeout`. */
 const silentTimeouts = 4
 const beatsPerTimeout = 10
@@ -40,8 +38,6 @@ const beatsPerTimeout = 10
 const silentBeatsMax = 5 * beatsPerTimeout
 /** The gateway gives its clients 3 s to answer that it closes their connections. */
 const stopMs = 3600
-/** Readers of streams wait for so long for a replica that does not advance. An election in JetStream takes up to 9 s. */
-const replicaWaitMs = 15_000
 
 export class NodeGateway {
   /** Resolves with the cause when the process has ended or could not be started. */
@@ -49,8 +45,6 @@ export class NodeGateway {
   private readonly parts: GatewayParts
   private readonly child: ChildProcess
   private readonly uplinks: GatewayUplinks
-  /** By group. */
-  private readonly replicaStalls: readonly ConditionTimer[]
   /** What the socket had read at the last heartbeat. */
   private bytesRead = 0
   private silentBeats = 0
@@ -65,8 +59,6 @@ export class NodeGateway {
     this.parts = parts
     this.child = child
     this.uplinks = new GatewayUplinks({ ...parts, socket, groups, createJournal })
-    this.replicaStalls = groups.map(() => new ConditionTimer())
-    const timer = setInterval(() => this.watchReplicas(), lookMs)
     const ms = silentTimeouts * parts.config['cluster.failure_timeout']
     const heartbeats = setInterval(() => this.beat(socket, ms), ms / beatsPerTimeout)
     this.ended = once(child, 'exit')
@@ -78,7 +70,6 @@ export class NodeGateway {
         ({ message }: Error) => message,
       )
       .finally(() => {
-        clearInterval(timer)
         clearInterval(heartbeats)
         this.uplinks.close()
       })
@@ -99,14 +90,12 @@ export class NodeGateway {
   }
 
   onReplicaAdvanced(group: number): void {
-    this.replicaStalls[group]?.observe(false, 0)
-    if (this.awaitsReplica(group)) this.uplinks.flush()
+    if (this.uplinks.journal?.groups.get(group)?.replica.awaited !== undefined) this.uplinks.flush()
   }
 
-  /** A replica of this node cannot be read for now, so clients that read its streams have to try another node. */
-  closeStreamReaders(group: number, why: string): void {
-    const reason = `node ${this.parts.name} cannot serve streams: ${why}`
-    this.uplinks.journal?.groups.get(group)?.closeStreamReaders(reason)
+  /** The files that readers of streams have open are about to be replaced. */
+  onReplicaLost(group: number): void {
+    this.uplinks.journal?.groups.get(group)?.replica.bypass()
     this.uplinks.flush()
   }
 
@@ -169,19 +158,6 @@ export class NodeGateway {
       code: 'gateway_crashed',
     })
     this.child.kill('SIGKILL')
-  }
-
-  private awaitsReplica(group: number): boolean {
-    return this.uplinks.journal?.groups.get(group)?.replica.awaited !== undefined
-  }
-
-  private watchReplicas(): void {
-    for (const [group, stall] of this.replicaStalls.entries()) {
-      if (stall.observe(this.awaitsReplica(group), performance.now()) <= replicaWaitMs) continue
-      const why = 'its copy of the data is behind and does not advance'
-      this.parts.log.warn(`this node cannot serve streams, and closes their readers: ${why}`)
-      this.closeStreamReaders(group, why)
-    }
   }
 
   private onReport(report: ThreadReport): void {

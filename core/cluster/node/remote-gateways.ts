@@ -8,8 +8,10 @@ import { createDoorbell } from '../../../shared/bus/doorbell.ts'
 import { createLink } from '../../../shared/bus/link.ts'
 import type { ShardMail } from '../../../shared/bus/mail.ts'
 import { until } from '../../node/supervisor/until.ts'
+import { replicaFiles, shardFolder, streamFolder } from '../../store/files/layout.ts'
 import type { BlockId } from '../../store/format/feed-record.ts'
 import type { LostLinks, Succession } from '../failover/succession.ts'
+import { BatchReader } from './batch-reader.ts'
 import type { ShardMemory } from './broker-mail.ts'
 import { CounterSource } from './counter-mirror.ts'
 import { frameOf } from './frames.ts'
@@ -35,6 +37,8 @@ export interface RemoteGatewayParts {
 const handOverMs = 2000
 /** How long it waits in the end for them to take the last deliveries. */
 const lastDeliveriesMs = 200
+/** One for all leaders of this process. */
+const batches = new BatchReader()
 
 export class RemoteGateways {
   private readonly parts: RemoteGatewayParts
@@ -89,6 +93,13 @@ export class RemoteGateways {
     let counters: CounterSource | undefined
     const onMeta = (meta: BridgeMeta): void => {
       if (meta.meta === 'askPosition') stream.bridge.send({ meta: 'position', ...applied() })
+      if (meta.meta === 'askBatch') {
+        const { shard, request, question } = meta
+        const folder = streamFolder(shardFolder(replicaFiles(replica), shard), question.stream)
+        batches.read({ folder, question }, (reply) =>
+          stream.bridge.send({ meta: 'batch', shard, request, reply }),
+        )
+      }
       if (meta.meta !== 'askCounters') return
       counters ??= new CounterSource(shards)
       const about = { meta: 'counters', told: meta.told, epoch: applied().epoch } as const

@@ -96,12 +96,10 @@ export class ShardGroup {
 
   /** The member list has changed. */
   onMembers(): void {
-    const { plan, group, service } = this.parts
+    const { plan, group } = this.parts
     const { membership } = this
     const names = plan.members.nodes.map(({ name }) => name)
     membership.setMembers(names, holdersOf(plan.members, group))
-    if (this.held !== undefined && !membership.isHolder)
-      service.gateway?.closeStreamReaders(group, 'its replica has moved to another node')
     this.holding.set(membership.isHolder)
   }
 
@@ -117,8 +115,7 @@ export class ShardGroup {
         leadership.onApplied(id, ops)
         service.gateway?.onReplicaAdvanced(group)
       },
-      onCopying: () =>
-        service.gateway?.closeStreamReaders(group, 'it copies the data from the leader'),
+      onCopying: () => service.gateway?.onReplicaLost(group),
       onBroken: (error) =>
         onFatal(
           error instanceof DataDirectoryError

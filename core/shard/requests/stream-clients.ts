@@ -122,6 +122,7 @@ export class StreamClients {
         }))
       case 'streamStats':
         return this.answer(end, request, op, 'read', (stream) => ({
+          id: stream.id,
           first: stream.first,
           end: stream.end,
           folder: stream.log.folder,

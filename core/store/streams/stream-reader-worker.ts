@@ -1,5 +1,5 @@
 // Thread entry of a reader: reads the streams of one shard for its consumers, until the process
-// ends.
+// ends. Without a shard, it reads for other nodes of a cluster.
 
 import fs, { close } from 'node:fs'
 import { parentPort, workerData } from 'node:worker_threads'
@@ -12,6 +12,7 @@ import { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 import { openForConsumer } from '../../../shared/system/descriptor-budget.ts'
 import { collectForMemoryAlarm } from '../../../shared/system/garbage.ts'
 import { nodeDisk } from '../files/disk.ts'
+import { serveBatches } from './batch-service.ts'
 import { StreamReaders } from './stream-readers.ts'
 
 /** Milliseconds until the thread looks again for a free slab, since nobody wakes it for that. */
@@ -28,46 +29,63 @@ const packed = new Set<string>()
 
 const port = parentPort
 assert(port !== null, 'a reader runs in a worker thread')
-const start = workerData as StreamReaderStart
-const bell = new Doorbell(start.streams.readerBell)
+const disk = { ...nodeDisk, open: (path: string) => openForConsumer(fs, path) }
 let closingFiles = 0
-const readers = new StreamReaders({
-  in: new RingReader(start.streams.toReader),
-  out: new Lane(new RingWriter(start.streams.fromReader), new Doorbell(start.shardBell)),
-  arena: new Arena(start.arena),
-  slabOwner: ownerBase + start.shard,
-  spareSlabs,
-  disk: { ...nodeDisk, open: (path) => openForConsumer(fs, path), close: closeInBackground },
-  messageBytesMax: start.messageBytesMax,
-  onDamage: (folder, position) => {
-    tell('error', 'a part of a stream cannot be read: left out', {
-      code: 'data_damaged',
-      folder,
-      position,
-    })
-  },
-  onRefused: (folder, cause) => {
-    tell('error', 'a stream cannot be read now: its consumer waits', {
-      code: 'disk_read_failed',
-      folder,
-      cause,
-    })
-  },
-  onPacked: (folder, offset, messages, codec) => {
-    // Once for each stream is enough: its publishers are likely to send more such batches.
-    if (packed.has(folder)) return
-    packed.add(folder)
-    const text =
-      'compressed messages go to stream clients only: this Node.js cannot decompress them, or they exceed max_message_size'
-    tell('warn', text, { folder, offset, messages, codec: packings[codec] ?? codec })
-  },
-})
+if (workerData === undefined) serveBatches(port, disk)
+else serveShard(workerData)
 
-port.postMessage({ report: 'ready' } satisfies ThreadReport)
-work()
+function serveShard(start: StreamReaderStart): void {
+  const bell = new Doorbell(start.streams.readerBell)
+  const readers = createReaders(start)
+  port?.postMessage({ report: 'ready' } satisfies ThreadReport)
+  work(readers, bell)
+}
+
+function createReaders(start: StreamReaderStart): StreamReaders {
+  const tell = (level: 'warn' | 'error', msg: string, fields: object): void => {
+    const what: ThreadReport = {
+      report: 'log',
+      level,
+      msg,
+      fields: { shard: start.shard, ...fields },
+    }
+    port?.postMessage(what)
+  }
+  return new StreamReaders({
+    in: new RingReader(start.streams.toReader),
+    out: new Lane(new RingWriter(start.streams.fromReader), new Doorbell(start.shardBell)),
+    arena: new Arena(start.arena),
+    slabOwner: ownerBase + start.shard,
+    spareSlabs,
+    disk: { ...disk, close: closeInBackground },
+    messageBytesMax: start.messageBytesMax,
+    onDamage: (folder, position) => {
+      tell('error', 'a part of a stream cannot be read: left out', {
+        code: 'data_damaged',
+        folder,
+        position,
+      })
+    },
+    onRefused: (folder, cause) => {
+      tell('error', 'a stream cannot be read now: its consumer waits', {
+        code: 'disk_read_failed',
+        folder,
+        cause,
+      })
+    },
+    onPacked: (folder, offset, messages, codec) => {
+      // Once for each stream is enough: its publishers are likely to send more such batches.
+      if (packed.has(folder)) return
+      packed.add(folder)
+      const text =
+        'compressed messages go to stream clients only: this Node.js cannot decompress them, or they exceed max_message_size'
+      tell('warn', text, { folder, offset, messages, codec: packings[codec] ?? codec })
+    },
+  })
+}
 
 /** Returns to the event loop only to learn that files are closed. */
-function work(): void {
+function work(readers: StreamReaders, bell: Doorbell): void {
   do {
     const seen = bell.seen()
     // The supervisor asks only this of a reader, so it rings without posting a message.
@@ -75,21 +93,11 @@ function work(): void {
     const outcome = readers.turn()
     if (outcome !== 'busy') bell.sleep(seen, outcome === 'waiting' ? starvedMs : idleMs)
   } while (closingFiles === 0)
-  setImmediate(work)
+  setImmediate(work, readers, bell)
 }
 
 /** If the segment was deleted meanwhile, closing it frees its space, and all other consumers would wait for that. */
 function closeInBackground(fd: number): void {
   closingFiles++
   close(fd, () => closingFiles--)
-}
-
-function tell(level: 'warn' | 'error', msg: string, fields: object): void {
-  const what: ThreadReport = {
-    report: 'log',
-    level,
-    msg,
-    fields: { shard: start.shard, ...fields },
-  }
-  port?.postMessage(what)
 }

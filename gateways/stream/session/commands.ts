@@ -1,15 +1,16 @@
 // Commands about streams: create, delete, metadata, offsets, statistics.
 
-import type { Replies } from '../../../shared/bus/replies.ts'
 import { Writer } from '../../../shared/bytes/writer.ts'
-import type { Gradual } from '../../../shared/gradual.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import type { BloomMatcher } from '../../../shared/stream/bloom.ts'
+import type { StreamEnd } from '../../../shared/stream/chunk.ts'
 import { ChunkType, chunkHeaderBytes } from '../../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
-import { isMissing, isSystemError, LogCursor } from '../../../shared/stream/log-cursor.ts'
+import { isMissing, isSystemError } from '../../../shared/stream/log-cursor.ts'
 import { stripLineBreaks } from '../../../shared/topology/line-breaks.ts'
+import type { Work } from '../../bus/long-work.ts'
 import { afterOthers, workInSteps } from '../../bus/long-work.ts'
+import { isWaiting } from '../../bus/remote-cursor.ts'
 import { streamArguments } from '../../bus/stream-declarations.ts'
 import { Code, commandVersions, Key, OffsetType } from '../codec/commands.ts'
 import type { FieldReader } from '../codec/frame-reader.ts'
@@ -17,6 +18,7 @@ import { FrameWriter } from '../codec/frame-writer.ts'
 import { readReaderProperties } from '../codec/reader-properties.ts'
 import { codeOf } from '../mapping/codes.ts'
 import type { StreamClient } from './client.ts'
+import type { StreamFiles } from './follower.ts'
 import { followedStreams } from './follower.ts'
 import { advertisedAddress } from './handshake.ts'
 import type { Subscriptions } from './subscriptions.ts'
@@ -201,7 +203,8 @@ export class Commands {
     const from = readOffset(fields) ?? { kind: 'next' }
     const { matcher } = readReaderProperties(fields)
     const op = { op: 'streamStats', connection: client.bus.slot, stream } as const
-    client.bus.request(client.bus.shardOfStream(stream), op, (reply) => {
+    const shard = client.bus.shardOfStream(stream)
+    client.bus.request(shard, op, (reply) => {
       const answer = ({ code, offset = 0 }: ResolvedOffset): void => {
         client
           .respond(Key.resolveOffsetSpec, correlation, code)
@@ -211,24 +214,32 @@ export class Commands {
       }
       if (reply.error !== undefined) return answer({ code: codeOf(reply.error) })
       // Even the first step reads files, and many clients may ask at one moment.
-      const search = withResponseCode(this.offsetOf(reply, from, matcher))
+      const search = withResponseCode(this.offsetOf({ ...reply, shard }, reply.end, from, matcher))
       afterOthers(client.bus, () => workInSteps(client.bus, search, answer))
     })
   }
 
   /** The first offset that a reader with this specification would get. */
   private *offsetOf(
-    { end, folder }: Replies['streamStats'],
+    stream: StreamFiles,
+    end: StreamEnd,
     from: OffsetSpec,
     matcher: BloomMatcher | undefined,
-  ): Gradual<number> {
+  ): Work<number> {
     const { host } = this.client
     if (host.files === undefined) return end.next
-    const { files, window } = followedStreams(host.port, host.files)
-    const cursor = new LogCursor(files, folder)
+    const streams = followedStreams(host.port, host.files)
+    const { window } = streams
+    let arrived = Promise.withResolvers<void>()
+    const cursor = streams.openCursor(stream, () => arrived.resolve())
     try {
       cursor.attach(from, end)
-      for (let chunks = 1; cursor.look(end, window) === 'chunk'; chunks++) {
+      for (let chunks = 1; ; chunks++) {
+        while (cursor.look(end, window) !== 'chunk') {
+          if (!isWaiting(cursor)) return end.next
+          arrived = Promise.withResolvers()
+          yield arrived.promise
+        }
         const { header, fd, position } = cursor
         const size = header.bloomSize
         const at = window.find(fd, position + chunkHeaderBytes, size, cursor.limit(end))
@@ -240,7 +251,6 @@ export class Commands {
         cursor.pass()
         if (matcher !== undefined && chunks % matcher.chunksPerTurn === 0) yield
       }
-      return end.next
     } finally {
       cursor.close()
     }
@@ -258,7 +268,7 @@ export class Commands {
 }
 
 /** The stream may be deleted between the steps of a search, and the system may have no file descriptor left. */
-function* withResponseCode(search: Gradual<number>): Gradual<ResolvedOffset> {
+function* withResponseCode(search: Work<number>): Work<ResolvedOffset> {
   try {
     return { code: Code.ok, offset: yield* search }
   } catch (error) {

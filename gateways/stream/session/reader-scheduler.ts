@@ -16,12 +16,13 @@ export const stepCost: number = 1024 * 1024
 export const shortStepCost: number = 128 * 1024
 const searchCost: number = 32 * 1024
 
+type Reader = Pick<Follower, 'sendChunks'>
 type Host = Pick<SessionHost, 'deferReplay' | 'isSlicing'>
 
 export class ReaderScheduler {
   private readonly host: Host
   /** The first of these reads next. */
-  private readonly waiting = new Set<Follower>()
+  private readonly waiting = new Set<Reader>()
   private unflushed = 0
   private budget: number = immediateCostMax
   private state: 'idle' | 'planned' | 'running' = 'idle'
@@ -60,16 +61,16 @@ export class ReaderScheduler {
     this.planStep()
   }
 
-  wait(reader: Follower): void {
+  wait(reader: Reader): void {
     this.waiting.add(reader)
     this.planStep()
   }
 
-  isWaiting(reader: Follower): boolean {
+  isWaiting(reader: Reader): boolean {
     return this.waiting.has(reader)
   }
 
-  forget(reader: Follower): void {
+  forget(reader: Reader): void {
     this.waiting.delete(reader)
   }
 

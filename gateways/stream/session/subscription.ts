@@ -4,8 +4,8 @@
 import type { DeliveryEvents, SlotKind } from '../../../shared/bus/gateway-port.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
 import { ChunkType, chunkHeaderBytes, writeU64 } from '../../../shared/stream/chunk.ts'
-import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
-import { fixedStart, isSystemError, LogCursor } from '../../../shared/stream/log-cursor.ts'
+import type { OffsetSpec, Place } from '../../../shared/stream/log-cursor.ts'
+import { fixedStart, isSystemError } from '../../../shared/stream/log-cursor.ts'
 import type { BusConnection, ConnectionPart } from '../../bus/bus-connection.ts'
 import type { ClientFilter, Describable, SubscriptionFacts } from '../../host/client-facts.ts'
 import type { Outbox } from '../../host/protocol.ts'
@@ -13,7 +13,7 @@ import { Key } from '../codec/commands.ts'
 import type { ReaderProperties } from '../codec/reader-properties.ts'
 import { deliverHeadBytes, deliverHeadBytes2 } from '../codec/sizes.ts'
 import type { Counts } from './counts.ts'
-import type { FollowedStream, FollowedStreams, Follower } from './follower.ts'
+import type { Cursor, FollowedStream, FollowedStreams, Follower } from './follower.ts'
 import type { ReaderScheduler } from './reader-scheduler.ts'
 import { stepCost } from './reader-scheduler.ts'
 
@@ -61,9 +61,9 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
   private readonly owner: SubscriptionOwner
   private streams: FollowedStreams | undefined
   private stream: FollowedStream | undefined
-  private cursor: LogCursor | undefined
+  private cursor: Cursor | undefined
   /** Where the cursor has to go before it reads; undefined once it is there. */
-  private from: OffsetSpec | undefined
+  private from: OffsetSpec | Place | undefined
   /** Where the last damage was found, so that the log tells it only once. */
   private damageAt: number
   /** How many messages it was sent, and where the last chunk of them began. */
@@ -107,13 +107,22 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
 
   /** Begins to read at `from`. */
   start(from: OffsetSpec): void {
+    if (this.stream === undefined) return
+    this.active = true
+    this.readTo = 0
+    this.readFrom(fixedStart(from, this.stream.end))
+  }
+
+  onMoved(): void {
+    if (this.cursor !== undefined) this.readFrom(this.from ?? this.cursor.place())
+  }
+
+  private readFrom(from: OffsetSpec | Place): void {
     const { streams, stream } = this
     if (streams === undefined || stream === undefined) return
-    this.active = true
     this.cursor?.close()
-    this.cursor = new LogCursor(streams.files, stream.folder)
-    this.from = fixedStart(from, stream.end)
-    this.readTo = 0
+    this.cursor = streams.openCursor(stream, () => this.sendChunks())
+    this.from = from
     this.sendChunks()
   }
 
@@ -211,7 +220,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
   }
 
   /** Sends the chunk at the cursor or passes over it. Returns false if it is damaged. */
-  private takeChunk(cursor: LogCursor, stream: FollowedStream, streams: FollowedStreams): boolean {
+  private takeChunk(cursor: Cursor, stream: FollowedStream, streams: FollowedStreams): boolean {
     if (this.isWanted(cursor, cursor.limit(stream.end))) {
       if (!this.send(cursor, stream, streams)) return false
       this.credit--
@@ -235,7 +244,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     this.owner.onDamage(this, `no chunk at ${position}`)
   }
 
-  private isWanted({ header, fd, position, startOffset }: LogCursor, limit: number): boolean {
+  private isWanted({ header, fd, position, startOffset }: Cursor, limit: number): boolean {
     if (header.type !== ChunkType.user) return false
     if (header.firstOffset + header.records <= startOffset) return false
     const { streams } = this
@@ -252,7 +261,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
    * Sends the chunk at the cursor. False if the file does not have all of it; nothing is sent then.
    */
   private send(
-    cursor: LogCursor,
+    cursor: Cursor,
     stream: FollowedStream,
     { window, largeChunks }: FollowedStreams,
   ): boolean {

@@ -227,8 +227,10 @@ export class Subscriptions implements SubscriptionOwner {
     files: LogFiles,
     { id, folder, end }: Replies['streamSubscribe'],
   ): void {
-    const streams = followedStreams(this.client.bus.port, files)
-    const stream = streams.follow(id, folder, end, subscription)
+    const { bus } = this.client
+    const streams = followedStreams(bus.port, files)
+    const shard = bus.shardOfStream(subscription.options.stream)
+    const stream = streams.follow({ id, shard, folder }, end, subscription)
     subscription.follow(streams, stream)
     if (!subscription.options.singleActive) subscription.start(subscription.options.from)
   }

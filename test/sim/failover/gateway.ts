@@ -167,7 +167,8 @@ export class SimGateway extends Process {
     for (const [number, group] of journal.groups) {
       const uplink = uplinks.get(number)
       group.setServing(uplink?.leader.isHandingOver === false)
-      group.replica.onReplicaAt({ epoch: 0, number: this.world.scheduler.now() - replicaLagMs })
+      // The time stands still, since no simulated leader has files to read in place of a replica.
+      group.replica.onReplicaAt({ epoch: 0, number: this.world.scheduler.now() - replicaLagMs }, 0)
     }
     toThread.pause()
     for (const [number, group] of journal.groups) {

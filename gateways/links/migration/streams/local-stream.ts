@@ -1,5 +1,6 @@
 // The stream of this node that gets the chunks of the old broker.
 
+import type { Done } from '../../../../shared/bus/answered.ts'
 import type { OpOf } from '../../../../shared/bus/control.ts'
 import type { GatewayLink } from '../../../../shared/bus/gateway-link.ts'
 import type { Replies } from '../../../../shared/bus/replies.ts'
@@ -15,6 +16,7 @@ import { nodeUser } from '../../../../shared/topology/permissions.ts'
 import type { BusChannel } from '../../../bus/bus-channel.ts'
 import { Wait } from '../../../bus/bus-connection.ts'
 import { giveUpPlace, placeMessage } from '../../../bus/message-place.ts'
+import { isWaiting, RemoteBatches, RemoteCursor } from '../../../bus/remote-cursor.ts'
 import { LocalConnection } from '../../ends/local/connection.ts'
 import type { Attempt, Traffic } from '../../runtime/attempt.ts'
 
@@ -182,15 +184,31 @@ export class LocalStream implements Traffic {
   }
 
   private async findEnd(): Promise<void> {
-    const { end, folder } = await this.ask<'streamStats'>({ op: 'streamStats', ...this.address() })
-    const { files } = this.connection.attempt.host
+    const { end, folder, id } = await this.ask<'streamStats'>({
+      op: 'streamStats',
+      ...this.address(),
+    })
+    const { connection } = this
+    const { files, port } = connection.attempt.host
     this.next = end.next
     if (end.lastChunk < 0) return
-    const cursor = new LogCursor(files, folder)
+    const shard = connection.bus.shardOfStream(this.name)
+    let wake = (_: Done): void => {}
+    const cursor = port.remoteStreams.has(shard)
+      ? new RemoteCursor(new RemoteBatches(port), { id, shard }, () => wake({}))
+      : new LogCursor(files, folder)
     const window = new ReadWindow(files.read, chunkHeaderBytes)
     try {
       cursor.attach({ kind: 'last' }, end)
-      while (cursor.look(end, window) === 'chunk' && !holdsMessages(cursor.header)) cursor.pass()
+      for (;;) {
+        const found = cursor.look(end, window)
+        if (isWaiting(cursor))
+          await connection.ask<Done>((done) => {
+            wake = done
+          })
+        else if (found === 'chunk' && !holdsMessages(cursor.header)) cursor.pass()
+        else break
+      }
     } finally {
       cursor.close()
     }

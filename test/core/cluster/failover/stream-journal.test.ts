@@ -1,7 +1,9 @@
-// Clients of the stream protocol on a node of a cluster: they read its own replica, and outlive leaders.
+// Clients of the stream protocol on a node of a cluster: they read its own replica or that of the leader, and outlive leaders.
 
 import { expect, test } from 'vitest'
 import { recordOf } from '../../../../core/cluster/failover/bridge-items.ts'
+import { replicaWaitMs } from '../../../../core/cluster/failover/replica-wait.ts'
+import { pack } from '../../../../shared/bus/control.ts'
 import { EntryFlag, Record } from '../../../../shared/bus/wire.ts'
 import type { Item } from './journal-rig.ts'
 import { itemsOf, rig, withEntry } from './journal-rig.ts'
@@ -20,6 +22,11 @@ const turn = (consumer: number, active: boolean): Item => ({
   said: { event: 'consumerActive', consumer, active },
 })
 
+const moved = (isRemote: boolean): Item => ({
+  request: 0,
+  said: { event: 'streamsMoved', shard: 0, isRemote },
+})
+
 function streamRig() {
   const made = rig()
   const { journal, leader } = made
@@ -28,8 +35,8 @@ function streamRig() {
   const leaderAt = (number: number, epoch = 2): void =>
     leader({ meta: { meta: 'position', epoch, number } })
   /** Returns what the gateway is told then. */
-  const replicaAt = (number: number, epoch = 2): Item[] => {
-    journal.replica.onReplicaAt({ epoch, number })
+  const replicaAt = (number: number, epoch = 2, now = 0): Item[] => {
+    journal.replica.onReplicaAt({ epoch, number }, now)
     return itemsOf(journal.toGateway)
   }
   const subscribed = (...ops: object[]): void => {
@@ -96,23 +103,54 @@ test('events for a subscription whose connection has closed meanwhile are droppe
   expect(replicaAt(1)).toMatchObject([{ request: 9 }])
 })
 
-test('readers are closed if the replica cannot be read, and hear of no further growth', () => {
-  const { call, journal, leader, leaderAt, replicaAt, subscribed } = streamRig()
+test('a replica that stays behind is bypassed, also if it advances', () => {
+  const { journal, leader, leaderAt, replicaAt, subscribed } = streamRig()
   subscribed(subscribe(3))
-  for (const connection of [2, 3]) call({ op: 'openConnection', connection })
-  journal.toGateway.take()
+  for (const next of [1, 2]) {
+    leader(advanced(next))
+    leaderAt(10 * next)
+    replicaAt(2)
+  }
+  expect(replicaAt(10, 2, replicaWaitMs)).toEqual([advanced(1)])
+  expect(replicaAt(11, 2, replicaWaitMs + 1)).toEqual([moved(true), advanced(2)])
+  leader(advanced(3))
+  expect(itemsOf(journal.toGateway)).toEqual([advanced(3)])
+})
+
+test('the gateway returns to the replica when that has all that the gateway was told', () => {
+  const { journal, leader, leaderAt, replicaAt, subscribed } = streamRig()
+  subscribed(subscribe(3))
+  journal.replica.bypass()
+  leaderAt(10)
   leader(advanced(1))
-  call({ op: 'streamStats', connection: 2 }, accepted)
-  journal.closeStreamReaders('it is behind')
-  expect(itemsOf(journal.toGateway)).toMatchObject([
-    { said: { event: 'connectionClosed', connection: 1 } },
-    { said: { event: 'connectionClosed', connection: 2 } },
-    { request: 9 },
-  ])
-  // The answer to the earlier question says nothing about this.
-  call({ op: 'streamStats', connection: 3 }, accepted)
-  leaderAt(1)
-  expect(replicaAt(1)).toEqual([])
+  expect(replicaAt(10)).toEqual([moved(true), advanced(1)])
+  leader(advanced(2))
+  for (const number of [20, 21]) leaderAt(number)
+  expect(replicaAt(19)).toEqual([])
+  expect(replicaAt(21)).toEqual([moved(false), advanced(2)])
+})
+
+test('a replica that falls behind again before the gateway has returned stays bypassed', () => {
+  const { journal, leaderAt, replicaAt } = streamRig()
+  journal.replica.bypass()
+  leaderAt(10)
+  replicaAt(10)
+  leaderAt(20)
+  replicaAt(10)
+  expect(replicaAt(10, 2, replicaWaitMs + 1)).toEqual([moved(true)])
+})
+
+test('a request for chunks goes to each leader until it is answered, and holds up no hand-over', () => {
+  const { gateway, journal, leader, takeOver } = streamRig()
+  const question = { op: 'streamRead', stream: 7 }
+  const ask = { meta: { meta: 'askBatch', shard: 0, request: 5, question } }
+  gateway({ request: 5, said: question })
+  expect(itemsOf(journal.toLeader)).toEqual([ask])
+  expect(journal.isSettled()).toBe(true)
+  expect(takeOver()).toEqual([ask])
+  leader({ meta: { meta: 'batch', shard: 0, request: 5, reply: pack({ failure: 'none' }) } })
+  expect(itemsOf(journal.toGateway)).toEqual([{ request: 5, said: { failure: 'none' } }])
+  expect(takeOver()).toEqual([])
 })
 
 test('a new leader gets the publisher, and then its unconfirmed batches', () => {

@@ -23,7 +23,7 @@ function setUp(dataSize: number) {
     segment.copy(bytes, at, from, from + size),
   )
   const list = vi.fn(() => [`${segmentBaseName(0)}.segment`])
-  const port = { streams: new Map(), consumers: { add: () => 1 } }
+  const port = { streams: new Map(), remoteStreams: new Set(), consumers: { add: () => 1 } }
   // Only the size of the index is asked for, which is empty.
   const files = { list, read, open: () => 1, close() {}, size: () => 0 }
   const streams = new FollowedStreams(port as never, files)
@@ -39,7 +39,7 @@ function setUp(dataSize: number) {
       { port, add() {} } as never,
       { scheduler } as never,
     )
-    reader.follow(streams, streams.follow(1, 'folder', end, reader))
+    reader.follow(streams, streams.follow({ id: 1, shard: 0, folder: 'folder' }, end, reader))
     reader.start(from)
     return reader
   }
