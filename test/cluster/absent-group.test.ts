@@ -123,7 +123,7 @@ test.skipIf(!isNightly).each(['killed', 'frozen'])(
 
     if (fault === 'killed') {
       // Without this node there is no majority, so the registry gets a new leader too.
-      await last.killMachine()
+      expect(await last.end('SIGTERM')).toBe(0)
       await cluster.until('the others pause', () => entrance.output.includes('is paused'))
       last.start()
       await cluster.until('the node serves', () => last.output.split('startup complete').length > 2)

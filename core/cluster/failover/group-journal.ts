@@ -140,6 +140,8 @@ export class GroupJournal {
   beginAbsence(): void {
     if (this.isAbsent) return
     this.isAbsent = true
+    // The gateway is in service from now on, so the next leader waits for it.
+    this.isNew = false
     this.setAlarms(0)
     for (const shard of this.shards.values()) shard.beginAbsence()
     this.sendHeld()

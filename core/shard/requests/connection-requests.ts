@@ -3,11 +3,13 @@
 import type { ControlOp } from '../../../shared/bus/control.ts'
 import type { Answer } from '../../../shared/bus/replies.ts'
 import { Outcome } from '../../../shared/bus/wire.ts'
-import { connectionRefusal } from '../../../shared/errors.ts'
+import { connectionRefusal, explanationOf } from '../../../shared/errors.ts'
 import { registryShard } from '../../../shared/placement.ts'
+import { shardDown } from '../../../shared/queue-down.ts'
 import { NodeColumn, ProtocolColumn } from '../../../shared/statistics/columns.ts'
 import { checkAccess, checkVhostAccess } from '../../../shared/topology/permissions.ts'
 import type { QueueRecord } from '../../../shared/topology/records.ts'
+import { packetIdQueue } from '../../../shared/topology/topology.ts'
 import { Block } from '../../model/queue/consumer.ts'
 import type { Queue } from '../../model/queue/queue.ts'
 import type { GatewayEnd } from '../state/connections.ts'
@@ -215,5 +217,18 @@ export function closeQos2Publishers(state: ShardState): void {
       if (channel?.lastQos2 !== undefined && channel.confirms.isOutstanding(channel.lastQos2))
         state.failChannel(channel, error)
     }
+  }
+}
+
+/**
+ * Has the MQTT clients closed that keep the ids of their messages of QoS 2 on all shards, of which one has become absent.
+ * That has to precede its refusals: a client would send such a message again, although other shards have taken it.
+ */
+export function closeKeepersOfIds(state: ShardState, absent: number): void {
+  const error = connectionRefusal('ended', 'CONNECTION_FORCED', explanationOf(shardDown(absent)))
+  for (const connection of state.ends.flatMap((end) => end.connections)) {
+    if (connection?.clientId === undefined) continue
+    if (consumedQueues(state, connection).some(({ name }) => packetIdQueue.test(name)))
+      for (const channel of connection.channels) state.failChannel(channel, error)
   }
 }

@@ -34,6 +34,7 @@ import { ClientIds } from './client-ids.ts'
 import {
   closeChannel,
   closeConnection,
+  closeKeepersOfIds,
   closeQos2Publishers,
   globalPrefetch,
   openChannel,
@@ -381,9 +382,7 @@ export class RequestHandler {
         closeQos2Publishers(this.state)
         return answer({})
       case 'absence':
-        peer.isAbsent = op.isAbsent
-        if (op.isAbsent) peer.absences++
-        else this.state.copyLimit.relieve()
+        this.onAbsence(peer, op.isAbsent)
         return answer({})
       case 'queueStats':
         return tellStats(this.state, this.takeover, op.queue, op.seal, answer)
@@ -399,6 +398,13 @@ export class RequestHandler {
       case 'command':
         return runHere<CommandName>(this.parts, op.command, (reply) => answer({ reply }))
     }
+  }
+
+  private onAbsence(peer: PeerLink, isAbsent: boolean): void {
+    peer.isAbsent = isAbsent
+    if (!isAbsent) return this.state.copyLimit.relieve()
+    peer.absences++
+    closeKeepersOfIds(this.state, peer.shard)
   }
 
   private answerTo<K extends RequestName>(

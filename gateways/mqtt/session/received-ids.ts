@@ -130,8 +130,7 @@ export class ReceivedIds {
    */
   ready(): boolean {
     if (this.shortage !== undefined) {
-      const text = `the ids of its QoS 2 messages cannot be stored: ${this.shortage.text}`
-      this.client.owner.disconnect(codeOf(this.shortage), text)
+      this.disconnect(this.shortage)
       return false
     }
     if (this.queued || this.failed) return true
@@ -139,6 +138,11 @@ export class ReceivedIds {
       this.open(this.client.bus.awaiting(() => undefined))
     }
     return false
+  }
+
+  private disconnect(shortage: Refusal): void {
+    const text = `the ids of its QoS 2 messages cannot be stored: ${shortage.text}`
+    this.client.owner.disconnect(codeOf(shortage), text)
   }
 
   /** Whether the queues may have ids, which a new leader of a cluster would deliver again. */
@@ -201,6 +205,11 @@ export class ReceivedIds {
 
   /** The client has sent PUBREL. False if the id is not known. */
   release(packetId: number): boolean {
+    // The id would stay in the queue that is down, and later be taken for that of a new message.
+    if (this.shortage?.reason === 'unavailable') {
+      this.disconnect(this.shortage)
+      return true
+    }
     const entry = this.entries.get(packetId)
     if (entry === undefined) return false
     if (!this.queued) {

@@ -186,7 +186,12 @@ export class Subscribing {
       })
     }
     for (const each of client.subscriptions.byName.values()) {
-      if (each.shared !== undefined) this.addShared(each, () => undefined)
+      if (each.shared === undefined) continue
+      // The subscription would stay silent when its queue is back.
+      this.addShared(each, (code) => {
+        if (code === Reason.serverUnavailable)
+          client.owner.disconnect(code, 'the queue of a shared subscription is down')
+      })
     }
   }
 

@@ -54,7 +54,11 @@ function* loseGroups(cluster: SimCluster, workers: readonly Worker[]): Task {
   const { random } = scheduler
   yield* scheduler.until(() => cluster.hasTraffic)
   for (; cluster.hasTraffic; yield* scheduler.sleep(random.below(1000))) {
-    for (const group of random.pick([[1], [2], [1, 2]]) as number[]) cluster.lose(group)
+    const isMistake = random.chance(0.2)
+    for (const group of random.pick([[1], [2], [1, 2]]) as number[]) {
+      if (isMistake) cluster.hide(group)
+      else cluster.lose(group)
+    }
     const wanted = workers.map(({ rounds }) => rounds + 5)
     const stuck = () => workers.find(({ rounds }, index) => rounds < (wanted[index] as number))
     check(
@@ -62,6 +66,7 @@ function* loseGroups(cluster: SimCluster, workers: readonly Worker[]): Task {
       () => `${stuck()?.name} waits for ${stuck()?.missing()} while a group is absent`,
     )
     cluster.lost.clear()
+    cluster.hidden.clear()
   }
 }
 
@@ -70,7 +75,7 @@ abstract class Worker extends AmqpClient {
   rounds = 0
 
   protected get isBusy(): boolean {
-    return this.cluster.hasTraffic || this.cluster.lost.size > 0
+    return this.cluster.hasTraffic || this.cluster.lost.size + this.cluster.hidden.size > 0
   }
 
   /** Returns a function that says whether a group has been served all the time since. */

@@ -1,8 +1,9 @@
 // What changes while a group has no leader, and what its next leader makes of that.
 
 import { expect, test } from 'vitest'
+import { Command, oneMessage, text, u8, u32 } from '../../support/stream-peer.ts'
 import { nameOn } from './absence.ts'
-import { AmqpCaller, Scenario } from './scenario.ts'
+import { AmqpCaller, Scenario, StreamCaller } from './scenario.ts'
 
 const lost = 1
 const queue = nameOn(lost, 'q')
@@ -161,4 +162,21 @@ test('a deduplicating exchange whose ids are in the group lets messages pass', (
   client.raw.publish(1, { exchange, routingKey: '', body: 'x', properties })
   expect(client.next().name).toBe('basic.ack')
   expect(bodiesIn(client, other)).toEqual(['x'])
+})
+
+test('a publisher of the stream protocol gets errors, and confirms when the group is back', () => {
+  const scenario = new Scenario(3)
+  const [client, stream] = [new StreamCaller(scenario, 0), nameOn(lost, 'stream')]
+  const answerTo = (id: number): number | undefined => {
+    client.peer.send(Command.publish, oneMessage(1, id, 'x'))
+    scenario.until(() => client.peer.frames.length > 0)
+    return client.peer.frames.shift()?.key
+  }
+  client.call(Command.create, text(stream), u32(0))
+  client.call(Command.declarePublisher, u8(1), text('writer'), text(stream))
+  expect(answerTo(1)).toBe(Command.confirm)
+  loseGroup(scenario)
+  expect(answerTo(2)).toBe(Command.publishError)
+  bringBack(scenario)
+  expect(answerTo(2)).toBe(Command.confirm)
 })

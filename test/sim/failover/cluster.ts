@@ -25,7 +25,8 @@ export const faults = [
   'cutPeer',
   'partition',
 ] as const
-export type Fault = (typeof faults)[number]
+/** The clients of most workloads expect no refusals, so they cannot do with `loseGroup`. */
+export type Fault = (typeof faults)[number] | 'loseGroup'
 
 export class SimCluster extends Process implements World {
   readonly scheduler: Scheduler
@@ -42,7 +43,9 @@ export class SimCluster extends Process implements World {
   hadRestart = false
   /** The groups that get no leader for now. */
   readonly lost: Set<number> = new Set()
-  /** How often each group was lost. */
+  /** The groups that are served, but that the first gateway cannot reach and takes for absent. */
+  readonly hidden: Set<number> = new Set()
+  /** How often each group was lost or hidden. */
   readonly losses: number[] = []
   /** Clients begin new work. */
   hasTraffic = false
@@ -133,6 +136,8 @@ export class SimCluster extends Process implements World {
     if (fault === 'cutUplink') gateway.uplinks.get(group)?.wire.cut()
     if (fault === 'cutPeer') random.pick(leader.peers)?.link?.cut()
     if (fault === 'partition') scheduler.start(this, this.partition(gateway, group))
+    if (fault === 'loseGroup' && group !== registryGroup)
+      scheduler.start(this, this.loseForSomeTime(group))
     if (fault === 'freezeNode') {
       if (random.chance(0.5)) leader.crash()
       scheduler.start(this, this.freeze(gateway))
@@ -145,6 +150,30 @@ export class SimCluster extends Process implements World {
     this.lost.add(group)
     this.leaders[group]?.crash()
     this.scheduler.start(this, this.spreadAbsence(group, ++(this.losses[group] as number)))
+  }
+
+  hide(group: number): void {
+    this.onLateGateway(`FAULT group ${group} is hidden`)
+    this.hidden.add(group)
+    this.losses[group] = (this.losses[group] as number) + 1
+    this.scheduler.start(this, this.keepHidden(group))
+  }
+
+  private *keepHidden(group: number): Task {
+    for (; this.hidden.has(group); yield* this.scheduler.sleep(20)) {
+      const gateway = this.gateways[0] as SimGateway
+      gateway.unreachable.add(group)
+      gateway.uplinks.get(group)?.wire.cut()
+      if (gateway.isAlive && gateway.frozenUntil <= this.scheduler.now())
+        gateway.beginAbsence(group)
+    }
+    this.gateways[0]?.unreachable.delete(group)
+  }
+
+  private *loseForSomeTime(group: number): Task {
+    this.lose(group)
+    yield* this.scheduler.sleep(this.scheduler.random.below(4 * failureTimeoutMs))
+    this.lost.delete(group)
   }
 
   /** Each journal learns of it at a time of its own. */

@@ -75,7 +75,7 @@ export async function runFailover(
   wanted: Partial<FailoverPlan> = {},
 ): Promise<FailoverOutcome> {
   const random = new Random(seed)
-  const chosen = { ...randomPlan(random), ...wanted }
+  const chosen = { ...randomPlan(random, wanted.workload), ...wanted }
   const plan = chosen.workload === 'absence' ? { ...chosen, leaders: 3, shards: 3 } : chosen
   const scheduler = new Scheduler(random)
   const set = [`shards=${Math.max(plan.shards, plan.leaders)}`, `cluster.leaders=${plan.leaders}`]
@@ -94,12 +94,15 @@ export async function runFailover(
 }
 
 /** A run has only some kinds of faults, so that the harsh ones do not hide what the others do. */
-function randomPlan(random: Random): FailoverPlan {
+function randomPlan(random: Random, wanted: Workload | undefined): FailoverPlan {
+  const picked = random.pick(workloadNames) as Workload
+  const workload = wanted ?? picked
+  const kinds: readonly Fault[] = workload === 'qos2' ? [...faults, 'loseGroup'] : faults
   return {
-    workload: random.pick(workloadNames) as Workload,
+    workload,
     leaders: random.chance(0.5) ? 1 : 3,
     shards: random.between(1, 3),
-    faults: Array.from({ length: random.between(1, 3) }, () => random.pick(faults) as Fault),
+    faults: Array.from({ length: random.between(1, 3) }, () => random.pick(kinds) as Fault),
   }
 }
 

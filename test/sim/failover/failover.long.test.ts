@@ -17,6 +17,16 @@ test.each(plans)(
   },
 )
 
+test('messages of QoS 2 come exactly once, although groups are absent for a while', async () => {
+  const { violation, trace } = await runFailover(12, {
+    workload: 'qos2',
+    leaders: 3,
+    shards: 3,
+    faults: ['loseGroup'],
+  })
+  expect(violation, trace.slice(-40).join('\n')).toBeUndefined()
+})
+
 test('it is found out if a resumed session forgets which messages of QoS 2 it has', async () => {
   const broken = vi.spyOn(ReceivedIds.prototype, 'stateOf').mockReturnValue('unknown')
   onTestFinished(() => broken.mockRestore())
