@@ -50,6 +50,8 @@ export type Reason =
   | 'expired'
   /** A directory or another backend has failed, so the login could not be checked. Or a shard's leader has. */
   | 'unavailable'
+  /** The queue is in a shard group that is absent from its cluster. */
+  | 'down'
   /** The password has a slow hash. The gateway has to check it and ask again; no client sees this. */
   | 'slowHash'
   | 'noVhost'

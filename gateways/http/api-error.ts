@@ -68,7 +68,7 @@ export function clientGone(): ApiError {
 export function refusedError(refusal: Refusal): ApiError {
   const { code, reason } = refusal
   const text = plainTextOf(refusal)
-  if (reason === 'diskFull' || reason === 'unavailable')
+  if (reason === 'diskFull' || reason === 'unavailable' || reason === 'down')
     return new ApiError(503, 'service_unavailable', text)
   if (reason === 'noVhost' || code === ReplyCode.NOT_FOUND) return notFound(text)
   if (code === ReplyCode.ACCESS_REFUSED || code === ReplyCode.NOT_ALLOWED)

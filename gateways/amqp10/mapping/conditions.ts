@@ -52,6 +52,7 @@ const conditions = {
   notFromHere: Condition.unauthorizedAccess,
   expired: Condition.unauthorizedAccess,
   unavailable: Condition.internalError,
+  down: Condition.internalError,
   slowHash: Condition.internalError,
   noVhost: Condition.unauthorizedAccess,
   vhostAccess: Condition.unauthorizedAccess,

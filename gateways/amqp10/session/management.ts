@@ -87,6 +87,7 @@ const statuses = {
   notFromHere: 400,
   expired: 400,
   unavailable: 400,
+  down: 400,
   slowHash: 400,
   noVhost: 400,
   vhostAccess: 400,

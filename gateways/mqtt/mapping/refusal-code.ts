@@ -13,6 +13,7 @@ const codes = {
   notFromHere: Code.notAuthorized,
   expired: Code.badUserOrPassword,
   unavailable: Code.serverUnavailable,
+  down: Code.implementationSpecific,
   slowHash: Code.serverUnavailable,
   noVhost: Code.badUserOrPassword,
   vhostAccess: Code.notAuthorized,

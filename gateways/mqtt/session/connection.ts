@@ -215,9 +215,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     })
     if (client.isV5) {
       const properties = client.wantsProblems ? { properties: { reasonString: text } } : {}
-      // Only a CONNACK may say that the server is unavailable.
-      const reasonCode = reason === Reason.serverUnavailable ? Reason.serverBusy : reason
-      client.send({ cmd: 'disconnect', reasonCode, ...properties })
+      client.send({ cmd: 'disconnect', reasonCode: reason, ...properties })
     }
     this.endOpenSession(true)
     this.enter('ended')

@@ -206,7 +206,7 @@ export class ReceivedIds {
   /** The client has sent PUBREL. False if the id is not known. */
   release(packetId: number): boolean {
     // The id would stay in the queue that is down, and later be taken for that of a new message.
-    if (this.shortage?.reason === 'unavailable') {
+    if (this.shortage?.reason === 'down') {
       this.disconnect(this.shortage)
       return true
     }
@@ -407,11 +407,7 @@ export class ReceivedIds {
     const key = names[client.ingress().shard] as string
     let left = this.queues.length
     const onOpened = (error?: Refusal): void => {
-      if (
-        error?.reason === 'limit' ||
-        error?.reason === 'diskFull' ||
-        error?.reason === 'unavailable'
-      ) {
+      if (error?.reason === 'limit' || error?.reason === 'diskFull' || error?.reason === 'down') {
         this.shortage = error
         this.failed = true
       } else if (error !== undefined) this.fallBack(error.text)

@@ -83,8 +83,8 @@ export class SharedQos2 {
     }
     const queue = this.queues[shard] as string
     declareQueue(client, queue, true, 'classic', ({ error }) => {
-      if (error?.reason === 'unavailable')
-        return client.owner.disconnect(Reason.serverUnavailable, error.text)
+      if (error?.reason === 'down')
+        return client.owner.disconnect(Reason.implementationSpecific, error.text)
       if (error !== undefined) return done(error)
       this.opened.push(shard)
       this.owner.onGiven(shard, () => {

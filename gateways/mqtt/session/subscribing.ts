@@ -189,7 +189,7 @@ export class Subscribing {
       if (each.shared === undefined) continue
       // The subscription would stay silent when its queue is back.
       this.addShared(each, (code) => {
-        if (code === Reason.serverUnavailable)
+        if (code === Reason.implementationSpecific)
           client.owner.disconnect(code, 'the queue of a shared subscription is down')
       })
     }

@@ -8,6 +8,7 @@ const codes = {
   notFromHere: Code.loopbackOnly,
   expired: Code.authenticationFailure,
   unavailable: Code.authenticationFailure,
+  down: Code.streamUnavailable,
   slowHash: Code.authenticationFailure,
   noVhost: Code.vhostAccessFailure,
   vhostAccess: Code.vhostAccessFailure,

@@ -8,6 +8,7 @@ import { AmqpCaller, Scenario, StreamCaller } from './scenario.ts'
 const lost = 1
 const queue = nameOn(lost, 'q')
 const durable = true
+const streamUnavailable = 6
 const isDown = `NOT_FOUND - queue '${queue}' in vhost '/' is down: its shard group has no leader`
 
 /** `queue` has one message, and is bound to `amq.direct` by the key `old`. */
@@ -177,6 +178,8 @@ test('a publisher of the stream protocol gets errors, and confirms when the grou
   expect(answerTo(1)).toBe(Command.confirm)
   loseGroup(scenario)
   expect(answerTo(2)).toBe(Command.publishError)
+  const offset = client.call(Command.queryOffset, text('reader'), text(stream))
+  expect(offset.readUInt16BE(4)).toBe(streamUnavailable)
   bringBack(scenario)
   expect(answerTo(2)).toBe(Command.confirm)
 })
