@@ -8,6 +8,7 @@ import type { Service } from './host/gateway.ts'
 import { planListeners } from './host/listener-plan.ts'
 import type { Protocol } from './host/protocol.ts'
 import { chooseByHead } from './host/protocol-choice.ts'
+import { shareLimitsAmong } from './host/thread-share.ts'
 
 type Load = () => Promise<Protocol>
 
@@ -79,6 +80,8 @@ const rows: Readonly<Partial<Record<string, ServiceRow>>> = {
  * ignored. The code of a protocol is loaded when it is first needed.
  */
 export function planServices(names: readonly string[], config: Config): Service[] {
+  const known = names.filter((name): name is ProtocolName => name in rows)
+  shareLimitsAmong(Math.max(1, ...known.map((name) => countGateways(config, name))))
   return names
     .map((name) => planService(name as ProtocolName, config))
     .filter((service) => service !== undefined)

@@ -4,12 +4,9 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import type { LocalShardModule } from '../shared/bus/local-shard.ts'
 import type { GatewayMail, GatewayStart } from '../shared/bus/mail.ts'
-import { countGateways } from '../shared/config/gateway-threads.ts'
 import type { Config } from '../shared/config/schema.ts'
-import type { ProtocolName } from '../shared/config/services.ts'
 import { limitHeapGrowth } from '../shared/system/garbage.ts'
 import { runGatewayThread } from './gateway-thread.ts'
-import { shareLimitsAmong } from './host/thread-share.ts'
 import { planServices } from './services.ts'
 
 // The first of these threads is started before the configuration is known (core/main.ts).
@@ -18,10 +15,6 @@ else void run(workerData)
 
 async function run(start: GatewayStart): Promise<void> {
   const { localShard } = start
-  const counts = start.protocols.map((name) =>
-    countGateways(start.settings as Config, name as ProtocolName),
-  )
-  shareLimitsAmong(Math.max(1, ...counts))
   const loaded: LocalShardModule | undefined = localShard && (await import(localShard.url))
   runGatewayThread(
     ({ protocols, settings }) => ({ services: planServices(protocols, settings as Config) }),

@@ -1,6 +1,5 @@
 // How many gateways serve a protocol. Core starts so many, and each of them has to know of the others.
 
-import { isClustered } from './cluster-settings.ts'
 import type { Config } from './schema.ts'
 import type { ProtocolName } from './services.ts'
 import { serviceListeners } from './services.ts'
@@ -14,11 +13,8 @@ export function countGateways(config: Config, protocol: ProtocolName): number {
   return canSharePorts(config, protocol, process.platform) ? asked : Math.min(1, asked)
 }
 
-/**
- * Only Linux spreads the connections of one port over several listeners. With port 0, each would get another port.
- * A node of a cluster has one gateway for all protocols.
- */
+/** Only Linux spreads the connections of one port over several listeners. With port 0, each would get another port. */
 export function canSharePorts(config: Config, protocol: ProtocolName, platform: string): boolean {
   const addresses = serviceListeners[protocol].flatMap(({ key }) => config[key])
-  return platform === 'linux' && !isClustered(config) && addresses.every(({ port }) => port !== 0)
+  return platform === 'linux' && addresses.every(({ port }) => port !== 0)
 }

@@ -505,7 +505,7 @@ const ownSettings = {
     min: 1,
     max: 64,
     derived: 'half of the cores, [at most 16](../operate/tuning.md#threads)',
-    doc: 'Threads that serve AMQP connections. Only a single node on Linux can have several.',
+    doc: 'Threads that serve AMQP connections. Only Linux allows several. In a cluster they are processes, and at most two by default.',
   },
   'gateways.amqp.isolation': {
     type: 'enum',

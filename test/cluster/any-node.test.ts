@@ -1,4 +1,4 @@
-// Clients of the stream protocol on a node that holds no replica of their streams.
+// Clients on a node that holds no replica of their streams, and has several gateways.
 
 import { existsSync } from 'node:fs'
 import type { Client, Offset } from 'rabbitmq-stream-js-client'
@@ -8,6 +8,7 @@ import { Key } from '../../gateways/stream/codec/commands.ts'
 import { placeQueue } from '../../shared/placement.ts'
 import { accepts } from '../support/broker.ts'
 import { isNightly } from '../support/nightly.ts'
+import { gatewayProcessesOf } from '../support/process-tree.ts'
 import { connectAsGuest, streams } from '../support/stream-library.ts'
 import { text, u16, u32 } from '../support/stream-peer.ts'
 import { hasNatsServer } from '../support/tools.ts'
@@ -16,7 +17,8 @@ import type { TestNode } from './cluster.ts'
 import { TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
-import { connectAmqp, connectStream } from './publishers.ts'
+import { connectAmqp, connectMqtt, connectStream } from './publishers.ts'
+import { connectSurvivors } from './survivors.ts'
 
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i)
 
@@ -64,17 +66,22 @@ async function read(client: Client, stream: string, offset: Offset, options: obj
   }
 }
 
-describe.skipIf(!hasNatsServer())('a node without a replica', () => {
+describe.skipIf(!hasNatsServer())('a cluster of four nodes with one group', () => {
   let bare: TestNode
   beforeAll(async () => {
     cluster = new TestCluster()
     await cluster.plan({ size: 4, settings: ['cluster.leaders=1', 'shards=2'] })
+    bare = cluster.nodes[3] as TestNode
+    const workers = Object.entries({ amqp: 3, mqtt: 2, stomp: 0, stream: 0 })
+    bare.command = [
+      ...bare.command,
+      ...workers.flatMap(([name, count]) => ['--set', `gateways.${name}.workers=${count}`]),
+    ]
     await cluster.start()
-    bare = [...(await cluster.holders())].find(([, held]) => held.length === 0)?.[0] as TestNode
   })
   afterAll(() => cluster.remove())
 
-  test('serves every start, and finds the offset of a filter value, as a holder does', async () => {
+  test('a node without a replica serves every start, and finds the offset of a filter value, as a holder does', async () => {
     const publish = await declare(bare, 'starts')
     await publish(10, 50_000, 900_000, 10, 150_000, 150_000, 10, 10)
     const { Offset } = streams
@@ -113,7 +120,7 @@ describe.skipIf(!hasNatsServer())('a node without a replica', () => {
     expect(existsSync(replicaFolder(bare.dataDir))).toBe(false)
   })
 
-  test('keeps its readers when the leader is killed', async () => {
+  test('its readers, and the clients of all gateways of a node, go on when the leader is killed', async () => {
     const publish = await declare(bare, 'takeover')
     await publish(...range(0, 20).map(() => 300_000))
     const client = await connect(bare)
@@ -123,6 +130,14 @@ describe.skipIf(!hasNatsServer())('a node without a replica', () => {
       await read(client, 'takeover', streams.Offset.first(), single),
     ]
     const [leader] = await cluster.healthy()
+    const checkSurvivors = await connectSurvivors(cluster, bare)
+    // The system chooses a gateway for each.
+    const owners = await Promise.all(
+      range(0, 24).map(async () => {
+        const channel = await (await connectAmqp(bare.url, lifeOfTest())).createChannel()
+        return { channel, ...(await channel.assertQueue('', { exclusive: true })) }
+      }),
+    )
     await leader.killMachine()
     onTestFinished(async () => {
       leader.start()
@@ -130,7 +145,48 @@ describe.skipIf(!hasNatsServer())('a node without a replica', () => {
     })
     await publish(10, 10)
     for (const upTo of readers) expect(await upTo(21)).toEqual(range(0, 22))
+    for (const { channel, queue } of owners) await channel.checkQueue(queue)
+    await checkSurvivors()
   })
+
+  test.runIf(isNightly)(
+    'a gateway that is killed costs only its own clients, whose wills are published',
+    async () => {
+      const [other] = await cluster.healthy()
+      const wills: string[] = []
+      const watcher = await connectMqtt(other, lifeOfTest(), {}, (_, id) => wills.push(String(id)))
+      await watcher.subscribeAsync('wills', { qos: 1 })
+      const devices = await Promise.all(
+        range(0, 24).map((number) => {
+          const clientId = `device-${number}`
+          const will = { topic: 'wills', payload: Buffer.from(clientId), qos: 1 } as const
+          return connectMqtt(bare, lifeOfTest(), { clientId, will })
+        }),
+      )
+      const listed = async () =>
+        (await (await other.api('/connections')).json()) as { node: string }[]
+      await cluster.until(
+        'all are shown with their node',
+        async () =>
+          (await listed()).filter(({ node }) => node === bare.name).length === devices.length,
+      )
+      const gateways = gatewayProcessesOf(bare.pid as number)
+      expect(gateways).toHaveLength(5)
+      const lost = () =>
+        devices.filter(({ connected }) => !connected).map(({ options }) => options.clientId)
+      const restarts = () => bare.output.split('clients are served again').length
+      for (const pid of gateways) {
+        const before = restarts()
+        if (lost().length > 0) break
+        process.kill(pid, 'SIGKILL')
+        await cluster.until('it is started again', () => restarts() > before)
+      }
+      await cluster.until('the wills come', () => wills.length >= lost().length)
+      expect(wills.sort()).toEqual(lost().sort())
+      expect(wills.length).toBeGreaterThan(0)
+      expect(wills.length).toBeLessThan(devices.length)
+    },
+  )
 })
 
 describe.runIf(isNightly)('a cluster that grows and shrinks', () => {

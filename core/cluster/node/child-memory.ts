@@ -1,4 +1,4 @@
-// Counts the gateway and the nats-server of a node as its memory, since they share its machine or container.
+// Counts the gateways and the nats-server of a node as its memory, since they share its machine or container.
 
 import { readFileSync } from 'node:fs'
 import { setChildBytes } from '../../../shared/bus/child-bytes.ts'

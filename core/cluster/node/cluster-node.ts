@@ -331,7 +331,7 @@ export class ClusterNode {
 
   private reloadGatewayTls(): void {
     void this.parts.certificates.look()
-    this.parts.service.gateway?.post({ mail: 'reloadTls' })
+    this.parts.service.post({ mail: 'reloadTls' })
   }
 
   /** See RunningNode. Only the leader of the registry takes commands this way. */
@@ -513,7 +513,7 @@ export class ClusterNode {
   private survivors(): Survivors {
     const now = performance.now()
     const nodes = [this.facts(now), ...this.first.membership.alive(now)]
-    const gateways = nodes.filter((node) => node.inService).length
+    const gateways = nodes.reduce((sum, node) => sum + node.gateways, 0)
     // A drained node is not in service either, but has followed until now.
     return { gateways, isRestart: gateways === 0 && this.admission.isPaused }
   }
@@ -532,6 +532,7 @@ export class ClusterNode {
       drained: this.drained,
       isFavoured: this.isFavoured,
       inService: service.isOpen,
+      gateways: service.servingCount,
       leads: this.leaderships.filter(({ epoch }) => epoch > 0).length,
       unreachable: this.first.membership.unreachable(now),
       unrouted: this.server.routes.unrouted,
@@ -603,6 +604,7 @@ export class ClusterNode {
         own.problem,
         own.drained,
         own.inService,
+        own.gateways,
         own.isStopping,
       ])
       .join()

@@ -1,24 +1,24 @@
-// The gateway that serves all protocols of messages on a cluster node. It is a process of its own, as with
+// A gateway that serves protocols of messages on a cluster node. It is a process of its own, as with
 // `gateways.amqp.isolation = process`, whose bridge leads to the leaders. So it outlives any leader.
 
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import type { Audit } from '../../../shared/audit.ts'
+import type { BridgeStart } from '../../../shared/bus/bridge-wire.ts'
 import { encodeBridgeStart, silentNodeExitCode } from '../../../shared/bus/bridge-wire.ts'
 import type { GatewayMail, ThreadReport } from '../../../shared/bus/mail.ts'
 import type { Config } from '../../../shared/config/schema.ts'
-import { protocolNames } from '../../../shared/config/services.ts'
 import type { ErrorFields, Log } from '../../../shared/log.ts'
 import { nodeNameVariable } from '../../../shared/node-name.ts'
 import { spawnGateway } from '../../node/supervisor/gateway-process.ts'
-import { nodeGatewayArenaBytes } from '../../node/supervisor/memory-plan.ts'
 import { SessionJournal } from '../failover/session-journal.ts'
 import type { CertificateWatch } from './certificate-watch.ts'
 import type { Leaders } from './gateway-uplinks.ts'
 import { GatewayUplinks } from './gateway-uplinks.ts'
 
-export interface GatewayParts {
+export interface ServiceParts {
+  /** That of the node. */
   readonly name: string
   readonly config: Config
   readonly log: Log
@@ -27,8 +27,13 @@ export interface GatewayParts {
   /** See BridgeStart. */
   readonly wallOffset: () => number
   readonly certificates: CertificateWatch
-  readonly onServing: () => void
   readonly onFatal: (text: string) => void
+}
+
+interface GatewayTask extends Pick<BridgeStart, 'name' | 'protocols' | 'arenaBytes'> {
+  /** Other gateways of the node may have its ports open. */
+  readonly joinsPorts: boolean
+  readonly onServing: () => void
 }
 
 /** The gateway ends when the main thread was silent for so many times `cluster.failure_timeout`. */
@@ -42,14 +47,15 @@ const stopMs = 3600
 export class NodeGateway {
   /** Resolves with the cause when the process has ended or could not be started. */
   readonly ended: Promise<string>
-  private readonly parts: GatewayParts
+  private readonly parts: ServiceParts
+  private readonly task: GatewayTask
   private readonly child: ChildProcess
   private readonly uplinks: GatewayUplinks
   /** What the socket had read at the last heartbeat. */
   private bytesRead = 0
   private silentBeats = 0
 
-  constructor(parts: GatewayParts) {
+  constructor(parts: ServiceParts, task: GatewayTask) {
     const { child, socket } = spawnGateway(parts.config, {
       ...process.env,
       [nodeNameVariable]: parts.name,
@@ -57,8 +63,9 @@ export class NodeGateway {
     const groups = Array.from({ length: parts.config['cluster.leaders'] }, (_, group) => group)
     const createJournal = (shards: number): SessionJournal => this.start(socket, shards)
     this.parts = parts
+    this.task = task
     this.child = child
-    this.uplinks = new GatewayUplinks({ ...parts, socket, groups, createJournal })
+    this.uplinks = new GatewayUplinks({ ...parts, name: task.name, socket, groups, createJournal })
     const ms = silentTimeouts * parts.config['cluster.failure_timeout']
     const heartbeats = setInterval(() => this.beat(socket, ms), ms / beatsPerTimeout)
     this.ended = once(child, 'exit')
@@ -112,7 +119,8 @@ export class NodeGateway {
   }
 
   private start(socket: Socket, shards: number): SessionJournal {
-    const { config, name, certificates } = this.parts
+    const { config, certificates } = this.parts
+    const { name, protocols, arenaBytes, joinsPorts } = this.task
     // This gateway listens by itself, as that of a single node does.
     const settings = {
       ...config,
@@ -124,9 +132,9 @@ export class NodeGateway {
       encodeBridgeStart({
         gateway: 0,
         name,
-        protocols: protocolNames,
+        protocols,
         shards,
-        arenaBytes: nodeGatewayArenaBytes(config),
+        arenaBytes,
         settings,
         wallOffset: this.parts.wallOffset(),
       }),
@@ -137,6 +145,7 @@ export class NodeGateway {
       mail: 'listen',
       keptTlsFiles: certificates.kept,
       checksAllTls: true,
+      joinsPorts,
     }
     journal.toGateway.meta({ meta: 'mail', mail })
     return journal
@@ -161,10 +170,10 @@ export class NodeGateway {
   }
 
   private onReport(report: ThreadReport): void {
-    const { audit, log, onServing, onFatal } = this.parts
+    const { audit, log, onFatal } = this.parts
     if (report.report === 'log') log[report.level](report.msg, report.fields as ErrorFields)
     else if (report.report === 'audit') audit(report.entry)
-    else if (report.report === 'serving') onServing()
+    else if (report.report === 'serving') this.task.onServing()
     else if (report.report === 'failed') onFatal(report.text)
   }
 }

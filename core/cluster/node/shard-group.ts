@@ -113,9 +113,11 @@ export class ShardGroup {
       onApplied: (id, ops, bytes) => {
         countPassedBytes(bytes)
         leadership.onApplied(id, ops)
-        service.gateway?.onReplicaAdvanced(group)
+        for (const gateway of service.gateways) gateway.onReplicaAdvanced(group)
       },
-      onCopying: () => service.gateway?.onReplicaLost(group),
+      onCopying: () => {
+        for (const gateway of service.gateways) gateway.onReplicaLost(group)
+      },
       onBroken: (error) =>
         onFatal(
           error instanceof DataDirectoryError
@@ -228,7 +230,8 @@ export class ShardGroup {
     if (claimant.serving) this.holding.onServed()
     if (claimant.epoch === this.route?.epoch && this.route.isEnding === claimant.serving) {
       this.route.isEnding = !claimant.serving
-      if (this.route.isEnding) this.parts.service.gateway?.onLeaderLeaving()
+      if (this.route.isEnding)
+        for (const gateway of this.parts.service.gateways) gateway.onLeaderLeaving()
     }
     return own
   }
@@ -350,7 +353,8 @@ export class ShardGroup {
     this.expectedLeader = name
     const { links, plan, service } = this.parts
     const node = findNode(plan.members, name)
-    if (node !== undefined && name !== plan.own.name && service.isOpen) links.prepareBridge(node)
+    if (node === undefined || name === plan.own.name) return
+    for (let left = service.servingCount; left > 0; left--) links.prepareBridge(node)
   }
 
   private nextUpdate(): Promise<void> {

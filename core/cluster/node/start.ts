@@ -230,7 +230,7 @@ function createMember(
     },
     onFatal: fail,
   })
-  watchChildMemory(() => [server.pid, service.gateway?.pid])
+  watchChildMemory(() => [server.pid, ...service.gateways.values().map(({ pid }) => pid)])
   const node: ClusterNode = new ClusterNode({
     ...parts,
     nats,

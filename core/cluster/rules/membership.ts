@@ -32,6 +32,8 @@ export interface NodeFacts {
   readonly isFavoured: boolean
   /** Its own listeners take clients. */
   readonly inService: boolean
+  /** How many of its gateways do. A new leader waits for their clients. */
+  readonly gateways: number
   /** For how long it waits for a silent leader. It differs between nodes while the setting is being changed. */
   readonly timeoutMs: number
   /** Its nats-server has what is committed. */

@@ -1,5 +1,6 @@
 // How many threads a node has by default. docs/operate/tuning.md has the measurements behind these numbers.
 
+import { isClustered } from '../../../shared/config/cluster-settings.ts'
 import { canSharePorts } from '../../../shared/config/gateway-threads.ts'
 import type { Config, ConfigKey } from '../../../shared/config/schema.ts'
 
@@ -18,6 +19,11 @@ const shardsMax = 8
 const gatewaysMax = 16
 /** A busy gateway and a busy shard with its log take about 90 MB, which is to be at most a third of the watermark. */
 const watermarkBytesPerPair = 256 * 1024 * 1024
+/** In a cluster, a gateway is a process. Each message takes the node's main thread about as long as it takes a gateway. */
+const processesMax = 2
+/** Those, and one for each other protocol. */
+const allProcesses = processesMax + 3
+const watermarkBytesPerProcess = 512 * 1024 * 1024
 
 /** The defaults as text. They go by the other settings in `config`. */
 export function threadDefaults(
@@ -27,8 +33,12 @@ export function threadDefaults(
   const pairs = Math.floor(watermarkBytes / watermarkBytesPerPair)
   const count = (wanted: number, most: number): string =>
     String(Math.max(1, Math.min(wanted, most, pairs)))
-  const amqpMax = suitsSeveralGateways(config, platform) ? gatewaysMax : 1
-  const others = cores > 4 && pairs > 1 ? '1' : '0'
+  const processes = Math.floor(watermarkBytes / watermarkBytesPerProcess)
+  const [most, hasRoomForOthers] = isClustered(config)
+    ? [Math.min(processes, processesMax), processes >= allProcesses]
+    : [gatewaysMax, pairs > 1]
+  const amqpMax = suitsSeveralGateways(config, platform) ? most : 1
+  const others = cores > 4 && hasRoomForOthers ? '1' : '0'
   return {
     shards: count(Math.ceil(cores / coresPerShard), shardsMax),
     shard_thread: cores > 2 ? 'own' : 'shared',

@@ -29,7 +29,7 @@ export const linksPlan: GatewayPlan = {
 /**
  * The gateways of a node, AMQP first. A service without listeners gets no gateway. If shard 0 shares the
  * thread of a gateway, all services are served there that don't ask for threads or processes of their own.
- * The leader of a cluster serves only HTTP, since each node has its own gateway for the other protocols.
+ * The leader of a cluster serves only HTTP, since each node has its own gateways for the other protocols.
  */
 export function planGateways(config: Config): GatewayPlan[] {
   const plans: GatewayPlan[] = []

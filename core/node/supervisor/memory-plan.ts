@@ -49,14 +49,14 @@ export function arenaBytes(watermark: number, available: number): number {
 }
 
 /**
- * The size of the arena in the gateway process of a cluster node. No alarm stops the copies for consumers there, so
+ * The size of the arena in each of `count` gateway processes of a cluster node. No alarm stops the copies for consumers there, so
  * they have to fit beside a broker that is at its watermark. But the largest message has to pass in both directions.
  */
-export function nodeGatewayArenaBytes(config: Config): number {
+export function nodeGatewayArenaBytes(config: Config, count: number): number {
   const available = availableBytes(config)
   const watermark = highWatermarkBytes(config, available)
   const least = 2 * config.max_message_size + 96 * mebibyte
-  const bytes = Math.max(least, Math.floor((available - watermark) / 2))
+  const bytes = Math.max(least, Math.floor((available - watermark) / 2 / count))
   return Math.min(bytes, arenaBytes(watermark, available))
 }
 

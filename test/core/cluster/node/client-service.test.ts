@@ -4,10 +4,15 @@ import { Socket } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { CertificateWatch } from '../../../../core/cluster/node/certificate-watch.ts'
 import { ClientService } from '../../../../core/cluster/node/client-service.ts'
+import { loadConfig } from '../../../../core/node/config/load.ts'
 import { feedStart } from '../../../../core/store/format/feed-record.ts'
 import { silentNodeExitCode } from '../../../../shared/bus/bridge-wire.ts'
 import type { Config } from '../../../../shared/config/schema.ts'
 import { createLog } from '../../../../shared/log.ts'
+
+const oneGateway = ['amqp.workers=1', 'mqtt.workers=0', 'stomp.workers=0', 'stream.workers=0'].map(
+  (each) => `gateways.${each}`,
+)
 
 /** Fails as Node.js does, which has another way for each of these codes. */
 function failToSpawn(code: string): ChildProcess {
@@ -33,7 +38,11 @@ async function openService(createChild: () => ChildProcess) {
   const [onFatal, onLog] = [vi.fn(), vi.fn()]
   const service = new ClientService({
     name: 'a',
-    config: { 'cluster.leaders': 1, 'cluster.failure_timeout': 1500 } as Config,
+    config: {
+      ...loadConfig({ env: {}, set: oneGateway }).config,
+      'cluster.leaders': 1,
+      'cluster.failure_timeout': 1500,
+    },
     log: createLog(onLog),
     audit: () => {},
     leaders: {

@@ -52,9 +52,19 @@ test.each([
   [['max_connections_per_address=100']],
   [['gateways.amqp.isolation=process']],
   [['listeners.tcp.a=5672', 'listeners.tcp.b=127.0.0.1:0']],
-  [['cluster.nodes=a@a,b@b,c@c', `cluster.secret=${'x'.repeat(32)}`]],
 ])('AMQP has one thread with %j', (set) => {
   expect(counts({}, ...set)).toEqual([1, 6, 1])
+})
+
+test.each([
+  [2, 64, [1, 1, 0]],
+  [4, 64, [2, 2, 0]],
+  [32, 64, [2, 8, 1]],
+  [32, 4, [2, 8, 0]],
+  [32, 1, [1, 2, 0]],
+])('a cluster node with %i cores and %i GiB gets fewer gateways: %j', (cores, size, expected) => {
+  const set = ['cluster.nodes=a@a,b@b,c@c', `cluster.secret=${'x'.repeat(32)}`]
+  expect(counts({ cores, watermarkBytes: 0.6 * size * gibibyte }, ...set)).toEqual(expected)
 })
 
 test.each(['darwin', 'win32'])('AMQP has one thread on %s', (platform) => {
