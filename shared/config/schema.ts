@@ -323,7 +323,7 @@ const ownSettings = {
     values: ['auto', 'client-local', 'balanced', 'min-masters', 'random'],
     aliases: ['queue_master_locator'],
     default: 'auto',
-    doc: 'Where [several leaders](../operate/cluster-leaders.md) put a new queue. `auto` is `client-local` for classic queues, and `balanced` for quorum queues. The last two values mean `balanced`.',
+    doc: 'Where [a cluster](../operate/cluster.md#where-a-queue-is-put) puts a new queue. `auto` is `client-local` for classic queues, and `balanced` for quorum queues. The last two values mean `balanced`.',
   },
   cluster_queue_limit: {
     type: 'integer',
