@@ -8,7 +8,7 @@ import { numberAt, sizeText } from './overview.ts'
 const columns = [
   'name',
   'role',
-  'leads',
+  'groups',
   'holds',
   'zone',
   'disk',
@@ -19,7 +19,7 @@ const columns = [
   'note',
 ]
 /** These are left out if they say nothing about any node. */
-const rareColumns = ['leads', 'holds', 'zone', 'note']
+const rareColumns = ['groups', 'holds', 'zone', 'note']
 
 export function statusOf(nodes: readonly Item[]): Listing {
   const move = moveAmong(nodes)
@@ -27,7 +27,7 @@ export function statusOf(nodes: readonly Item[]): Listing {
     (node): Item => ({
       name: node['name'],
       role: node['cluster_role'] ?? 'single node',
-      leads: groupsIn(node, 'cluster_groups').join(','),
+      groups: groupsIn(node, 'cluster_groups').join(','),
       holds: groupsIn(node, 'cluster_replicas').join(','),
       zone: node['cluster_zone'],
       disk: diskText(node),

@@ -513,8 +513,8 @@ describe('in a cluster', () => {
       'GET /nodes': [{ ...moving('it moves'), cluster_leaving: true }, holder],
     })
     expect(JSON.parse(out)).toMatchObject([
-      { leads: '0', note: 'it is leaving' },
-      { leads: '', holds: '0,1', zone: 'west', disk: '75% of 1.0 KiB', note: 'it moves' },
+      { groups: '0', note: 'it is leaving' },
+      { groups: '', holds: '0,1', zone: 'west', disk: '75% of 1.0 KiB', note: 'it moves' },
     ])
   })
 
