@@ -33,7 +33,8 @@ const { values } = parseArgs({
 
 /** Each has a publisher and a consumer, which are divided among the nodes whoever leads the queue. */
 const queues = 90
-const backlogMessages = 180_000
+/** That is about 1 GB, beside which the logs of the shards are small. */
+const backlog = { mode: 'deep', role: 'publish', confirm: 200, size: 8192, messages: 1400 } as const
 const idleSeconds = 5
 const shape = { queueType: 'quorum', persistent: true, size: 1024, bodies: 'random' } as const
 
@@ -115,12 +116,6 @@ async function measure(cluster: WarrenCluster): Promise<Figures> {
   const perS = sum((await loads).map(({ deliveredPerS }) => deliveredPerS))
   const busiest = (key: keyof Usage): number => Math.max(...used(key)) / (perS * seconds)
 
-  const backlog = {
-    mode: 'deep',
-    role: 'publish',
-    confirm: 1000,
-    messages: backlogMessages / queues,
-  } as const
   for (let queue = 0; queue < queues; queue += 3) {
     const runs = [0, 1, 2].map((next) => `backlog${queue + next}`)
     await Promise.all(

@@ -143,9 +143,12 @@ export class MemberChanges {
     if (newHolder?.problem !== undefined) return `${to}: ${newHolder.problem}`
     const missing = await this.placeFeed(list, group)
     if (missing !== undefined) return `the replication log is being moved: ${missing}`
-    if (from === undefined || holder(from)?.role !== 'leader') return withMoveEnded(list, move)
-    handOver(group, from)
-    return `${from} hands over the lead`
+    if (from !== undefined && holder(from)?.role === 'leader') {
+      handOver(group, from)
+      return `${from} hands over the lead`
+    }
+    this.state.movesLeft--
+    return withMoveEnded(list, move)
   }
 
   /** Returns undefined if nothing is left to do. */
