@@ -230,12 +230,17 @@ describe.skipIf(!hasNatsServer())('a cluster with three leaders', () => {
     },
   )
 
-  test('gives a group back to a node that has returned, and doubles no message in doing so', async () => {
+  test('spreads the groups that one node was given, and doubles no message in doing so', async () => {
     const [registry] = await cluster.healthy()
     const channel = await openChannel(registry)
     const queues = await declareSpread(channel, 'moved')
     const leads = async () => [...(await cluster.leaders()).values()].map(({ length }) => length)
-    expect((await leads()).sort()).toEqual([0, 1, 2])
+    const port = `${registry.ports.http}`
+    await cluster.until('one node leads all', async () => {
+      const { code } = await runWarren(['cluster', 'rebalance', registry.name, '--port', port])
+      return code === 0
+    })
+    expect((await leads()).sort()).toEqual([0, 0, 3])
     let [sent, isMoving] = [0, true]
     const publishing = (async () => {
       while (isMoving) {
@@ -243,7 +248,6 @@ describe.skipIf(!hasNatsServer())('a cluster with three leaders', () => {
         await channel.waitForConfirms()
       }
     })()
-    const port = `${registry.ports.http}`
     // A node that lags at this moment gets no group.
     await cluster.until('the leaders are spread', async () => {
       await runWarren(['cluster', 'rebalance', '--port', port])

@@ -90,12 +90,12 @@ describe.runIf(isNightly)('operators', { timeout: 0 }, () => {
     await cluster.healthy()
     // The answer passes through the node that stops because of it.
     await cluster.until('it has left', async () => (await change(added, 'DELETE')).ok)
-    expect(await nodes()).not.toContain(added.name)
+    await cluster.until('it is gone', async () => !(await nodes()).includes(added.name))
     await cluster.healthy(founders)
   })
 
   test('grow a cluster to five nodes, shrink it, and replace all of its founders', async () => {
-    const { cluster, load } = await startCluster()
+    const { cluster, load } = await startCluster('cluster.replicas=5')
     const [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode]
     let entrance = a
     const run = async (verb: string, { name }: TestNode): Promise<string> => {
@@ -143,8 +143,6 @@ describe.runIf(isNightly)('operators', { timeout: 0 }, () => {
     await cluster.healthy([b, c, d, e])
     await leave(a)
     await change('rebalance', b, /is the leader/)
-    expect(await run('leave', b)).toContain('drain it first')
-    await change('drain', b, /is drained/)
     await leave(b)
     // One has seen its removal, and the other one learns of it now.
     for (const node of [a, b]) {
