@@ -158,6 +158,10 @@ export class MemberChanges {
     const unremoved = isDue ? await this.parts.removeServers(removed) : undefined
     if (unremoved !== undefined) return unremoved
     const moves = this.planned(list, now)
+    // Replicas are evened out only when all nodes can take part. One that has just joined is not even heard yet.
+    const late = this.parts
+      .describeNodes(now)
+      .find(({ role, problem, replicas }) => problem && (role !== 'down' || replicas.length === 0))
     this.state.movesLeft = moves.length
     if (moves[0] !== undefined) return withMoveBegun(list, moves[0])
     if (leaving !== undefined && groupsOn(list, leaving).length > 0)
@@ -170,10 +174,6 @@ export class MemberChanges {
       this.checkedAt = now
     }
     if (leaving !== undefined) return withoutNode(list, leaving)
-    // Replicas are evened out only when all nodes can take part, which one that has just joined cannot yet.
-    const late = this.parts
-      .describeNodes(now)
-      .find(({ role, problem }) => role !== 'down' && problem)
     if (late !== undefined && this.settled !== version) return `${late.name}: ${late.problem}`
     this.settled = version
     return undefined
