@@ -37,6 +37,7 @@ import type { ClusterClock } from '../rules/cluster-clock.ts'
 import type { MemberList, NodeAddress } from '../rules/member-list.ts'
 import { describeChange, findNode, namesOf } from '../rules/member-list.ts'
 import type { ClusterFacts, NodeFacts, NodeStatus } from '../rules/membership.ts'
+import { newsOf } from '../rules/membership.ts'
 import { Admission } from './admission.ts'
 import { acceptBackups } from './backup-relay.ts'
 import { BrokerMemory } from './broker-memory.ts'
@@ -594,20 +595,7 @@ export class ClusterNode {
     if (this.cluster === undefined) this.learnFacts(readClusterFacts(this.parts.directory.replica))
     const statuses = groups.map((group) => group.update(now))
     clock.leader = statuses[registryGroup]?.leader ?? clock.leader
-    const news = statuses
-      .flatMap((own) => [
-        own.epoch,
-        own.serving,
-        own.leader,
-        own.successor,
-        own.isPrepared,
-        own.problem,
-        own.drained,
-        own.inService,
-        own.gateways,
-        own.isStopping,
-      ])
-      .join()
+    const news = newsOf(statuses[registryGroup] as NodeStatus, statuses)
     if (news !== this.announced) this.pings.sendNow()
     this.announced = news
 

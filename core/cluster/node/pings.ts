@@ -11,6 +11,7 @@ import type { Log } from '../../../shared/log.ts'
 import type { ClusterClock } from '../rules/cluster-clock.ts'
 import { findNode } from '../rules/member-list.ts'
 import type { GroupStatus, Membership, NodeStatus } from '../rules/membership.ts'
+import { newsOf } from '../rules/membership.ts'
 import { AddressFinder } from './address-finder.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { readFrame, writeFrame } from './frames.ts'
@@ -68,6 +69,8 @@ export class Pings {
   private readonly wakers: Map<string, () => void> = new Map()
   private readonly watched: Set<string> = new Set()
   private readonly latest: Map<string, Ping> = new Map()
+  /** By node. Each of 15 gets 140 pings and answers a second, and only few of them are worth a look at all groups. */
+  private readonly news: Map<string, string> = new Map()
   private sent = 0
 
   constructor(parts: PingParts) {
@@ -179,7 +182,9 @@ export class Pings {
     this.parts.onStatus(ping.status)
     for (const [group, membership] of this.parts.memberships.entries())
       membership.hear({ ...ping.status, ...ping.otherGroups[group - 1] }, performance.now(), sentAt)
-    this.parts.onNews()
+    const news = newsOf(ping.status, [ping.status, ...ping.otherGroups])
+    if (news !== this.news.get(ping.status.name)) this.parts.onNews()
+    this.news.set(ping.status.name, news)
     for (const [name, address] of Object.entries(ping.addresses))
       void this.finder.tryAddress(name, address)
     this.closeDeadLinks(ping)

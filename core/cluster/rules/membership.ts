@@ -89,6 +89,20 @@ const unansweredTimeouts = 3
 /** A node that lacks more blocks is behind. A status is up to one ping old, in which a busy leader commits some hundred. */
 export const lagMax = 1000
 
+/** The part of a node's status that must not wait for the next ping, or for the next regular look at it. */
+export function newsOf(node: NodeFacts, groups: readonly GroupStatus[]): string {
+  const { drained, inService, gateways, isStopping } = node
+  const ofGroups = groups.map(({ epoch, serving, leader, successor, isPrepared, problem }) => [
+    epoch,
+    serving,
+    leader,
+    successor,
+    isPrepared,
+    problem,
+  ])
+  return [drained, inService, gateways, isStopping, ofGroups].join()
+}
+
 export class Membership {
   private readonly name: string
   private members: readonly string[]
@@ -137,8 +151,10 @@ export class Membership {
 
   /** The other nodes that were heard within the timeout. */
   alive(now: number): NodeStatus[] {
-    const heard = [...this.peers.values()].filter(({ heardAt }) => now - heardAt < this.timeoutMs)
-    return heard.map(({ status }) => status)
+    const heard: NodeStatus[] = []
+    for (const { heardAt, status } of this.peers.values())
+      if (now - heardAt < this.timeoutMs) heard.push(status)
+    return heard
   }
 
   /** The other holders that were heard within the timeout. */
