@@ -6,11 +6,13 @@ import { connect } from 'mqtt'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { AmqpClient } from '../embedded/test-broker.ts'
 import { amqpClient, mqttClient } from '../embedded/test-broker.ts'
+import { Random } from '../sim/random.ts'
 import type { Broker } from '../support/broker.ts'
 import { externalBroker, printed, throughCluster } from '../support/broker.ts'
 import { freePort } from '../support/free-port.ts'
 import { HttpApi } from '../support/http-api.ts'
 import { scrape } from '../support/metrics.ts'
+import { firstSeed, isNightly } from '../support/nightly.ts'
 import { keptData, killed } from '../support/restarts.ts'
 import { runWarren } from '../support/run-warren.ts'
 import {
@@ -22,7 +24,7 @@ import {
   takeAll,
 } from '../support/standby.ts'
 import { connectAsGuest, streams } from '../support/stream-library.ts'
-import { eventually } from '../support/wait.ts'
+import { eventually, pause } from '../support/wait.ts'
 
 const [data, otherData] = [keptData(), keptData()]
 const queues = ['a', 'b', 'c', 'd']
@@ -34,7 +36,8 @@ const session = {
   properties: { sessionExpiryInterval: 3600 },
 } as const
 const mqttUrl = (node: Broker | TestStandby): string => `mqtt://127.0.0.1:${node.portOf('mqtt')}`
-const copies = (standby: TestStandby): number => standby.output.split('copies the data').length - 1
+const copies = (standby: TestStandby): number =>
+  standby.output.split('this standby copies').length - 1
 
 async function twoSites(...settings: string[]) {
   const port = await freePort()
@@ -197,6 +200,9 @@ describe.skipIf(externalBroker() !== undefined || throughCluster)('a standby', (
     await expectRefusal(primary)
     await expect(streamClient.declarePublisher({ stream: 'log' })).rejects.toThrow()
     await streamClient.close()
+    const device = await deviceOf(primary, 'device')
+    await expect(device.publishAsync('state', 'x', { qos: 1 })).rejects.toThrow(/authorized/)
+    await device.endAsync()
     await standby.serves()
     const promoted = await clientOf(standby)
     await ledger.publish(promoted.channel, 1)
@@ -257,6 +263,49 @@ describe.skipIf(externalBroker() !== undefined || throughCluster)('a standby', (
     await standby.kill()
     expect((await runWarren(['check-data', standby.dataDir])).code).toBe(0)
   })
+
+  it.runIf(isNightly)(
+    'is exact after its own kills, while logs are recycled and tables change',
+    async () => {
+      const { link, standby, primary } = await twoSites('standby.buffer=16MiB')
+      const { channel } = await clientOf(primary, ...queues)
+      const device = await deviceOf(primary, 'device')
+      const [ledger, random] = [new Ledger(queues), new Random(firstSeed)]
+      let round = 0
+      await standby.start()
+      for (let kills = 0; kills < 8; kills++) {
+        if (kills % 3 === 1) link.cut()
+        for (const last = round + random.between(20, 80); round < last; round++) {
+          // A burst overflows the buffer while the standby is connected.
+          await ledger.publish(channel, round % 50 === 49 ? 200 : 5, 30_000)
+          await channel.assertExchange(`x${round}`, 'direct')
+          await channel.deleteExchange(`x${round - 1}`)
+          await device.publishAsync('round', String(round), { qos: 1, retain: true })
+          await pause(20)
+        }
+        link.mend()
+        await standby.kill()
+        await standby.start()
+      }
+      await standby.catchesUp()
+      await killed(primary)
+      await standby.promote()
+      await standby.serves()
+      await ledger.check((await clientOf(standby)).channel, Number.POSITIVE_INFINITY)
+      const exchanges: { name: string }[] = (await new HttpApi(standby).get('/exchanges')).body
+      expect(exchanges.map(({ name }) => name).filter((name) => /^x/.test(name))).toEqual([
+        `x${round - 1}`,
+      ])
+      const reader = await deviceOf(standby, 'reader')
+      const retained = new Promise((resolve) =>
+        reader.on('message', (_, body) => resolve(String(body))),
+      )
+      await reader.subscribeAsync('round')
+      expect(await retained).toBe(String(round - 1))
+      expect(standby.output).not.toMatch(/data_missing|data_damaged/)
+    },
+    600_000,
+  )
 
   it('refuses a wrong secret, other data, and a directory that is not meant for it', async () => {
     const { options, link, standby, primary } = await twoSites()

@@ -40,14 +40,10 @@ export async function restoreIntoCluster(
   const files = replicaFiles(replicaFolder(dataDir))
   try {
     const restored = await restore(backup, files, { ...options, shards })
-    const journal = new MetadataJournal(nodeDisk, journalFile(files))
-    journal.close()
-    await toRowFile(metadataFolder(files), journal.found)
-    await toRowFile(keyValueFolder(files), [])
     // Nodes with the same id and position count as replicas of each other, so all that decides the files goes into it.
     const origin = [restored.manifest, shards, groups, warrenVersion]
     const clusterId = checksumOf([Buffer.from(JSON.stringify(origin))])
-    foundCluster(dataDir, groups, clusterId, (path, text) => target.write(path, [text]))
+    await foundCluster(dataDir, groups, clusterId, (path, text) => target.write(path, [text]))
     target.handOver()
     return restored
   } catch (error) {
@@ -58,20 +54,25 @@ export async function restoreIntoCluster(
 }
 
 /**
- * Makes the files of a broker, which are in the first replica and have their tables as rows, the data with which a
- * cluster begins. `clusterId` is in hex. `write` has to store a new file durably, by its path from `dataDir` on.
+ * Makes the files of a single node, which are in the first replica, the data with which a cluster begins.
+ * `clusterId` is in hex. `write` has to store a new file durably, by its path from `dataDir` on.
  */
-export function foundCluster(
+export async function foundCluster(
   dataDir: string,
   groups: number,
   clusterId: string,
   write: (path: string, content: Buffer) => void,
-): void {
+): Promise<void> {
   const replica = replicaFolder(dataDir)
   const replicas = Array.from({ length: groups }, (_, group) => replicaFolder(dataDir, group))
   const facts = { ...readClusterFacts(replica), clusterId, groups }
   const id = { epoch: restoredEpoch, number: Number.parseInt(clusterId.slice(0, 12), 16) }
   const position: ReplicaPosition = { id, seen: [0, 0], ops: 0 }
+  const files = replicaFiles(replica)
+  const journal = new MetadataJournal(nodeDisk, journalFile(files))
+  journal.close()
+  await toRowFile(metadataFolder(files), journal.found)
+  await toRowFile(keyValueFolder(files), [])
   moveShards(replicas, facts.shards ?? 1)
   replaceFile(nodeDisk, factsFile(replica), Buffer.from(JSON.stringify(facts)))
   for (const each of replicas.toReversed()) {
@@ -81,7 +82,7 @@ export function foundCluster(
 }
 
 /** The next number that gives all groups equally many shards. It must not depend on the machine. */
-function evenShards(shards: number, groups: number): number {
+export function evenShards(shards: number, groups: number): number {
   return Math.min(Math.ceil(shards / groups), Math.floor(settings.shards.max / groups)) * groups
 }
 

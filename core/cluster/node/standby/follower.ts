@@ -15,6 +15,7 @@ import type { Welcome } from './wire.ts'
 
 export interface FollowerStatus {
   readonly isConnected: boolean
+  readonly isCopying: boolean
   /** Undefined until the first copy is complete. */
   readonly lagMs: number | undefined
   /** What it does, in words. */
@@ -64,9 +65,10 @@ export class Follower {
   status(): FollowerStatus {
     const { link, applied } = this
     const lagMs = applied && performance.now() - applied.beganAt
-    if (link === undefined) return { isConnected: false, lagMs, activity: this.problem }
-    const verb = link.session.isCopying ? 'copies the data from' : 'follows'
-    return { isConnected: true, lagMs, activity: `it ${verb} ${link.primary.address}` }
+    const isCopying = link?.session.isCopying === true
+    if (link === undefined) return { isConnected: false, isCopying, lagMs, activity: this.problem }
+    const verb = isCopying ? 'copies the data from' : 'follows'
+    return { isConnected: true, isCopying, lagMs, activity: `it ${verb} ${link.primary.address}` }
   }
 
   /** Leaves the files complete and closed. It may be called again if the disk refuses that. */

@@ -10,29 +10,31 @@ import { replacedParameter } from '../../../../shared/standby.ts'
 import type { LoadedConfig } from '../../../node/config/load.ts'
 import { nodeDisk } from '../../../store/files/disk.ts'
 import {
+  keyValueFolder,
+  metadataFolder,
   replicaFiles,
   replicaFolder,
   rowsFile,
   standbyFolder,
 } from '../../../store/files/layout.ts'
 import type { NodeFacts } from '../../../store/files/node-directory.ts'
+import type { TableName } from '../../../store/files/thread-storage.ts'
 import { decodeRow } from '../../../store/metadata/metadata-rows.ts'
 import { restore } from '../../../store/metadata/restoration.ts'
 import type { Row } from '../../../store/metadata/row-batch.ts'
 import { applyBatches, RowBatch } from '../../../store/metadata/row-batch.ts'
+import { reshardLocked } from '../../../store/reshard/reshard.ts'
 import { FileOpKind } from '../../replica/file-op.ts'
 import { syncIfThere } from '../../replica/file-tree.ts'
-import { replaceFile } from '../../replica/replicated-disk.ts'
-import { RowFile, recordsOf } from '../../replica/row-file.ts'
+import { RowFile } from '../../replica/row-file.ts'
 import { linkTree } from '../../replica/snapshot.ts'
 import { isCopied } from '../../replica/tap.ts'
 import { groupsOfNewCluster } from '../cluster-plan.ts'
-import { foundCluster } from '../restore.ts'
+import { evenShards, foundCluster } from '../restore.ts'
 import { copiedSpans } from './copied-spans.ts'
 import type { StandbyState } from './standby-folder.ts'
 import { readState, standbyFile, storeFile, updateState } from './standby-folder.ts'
 import type { Promoted } from './wire.ts'
-import { tableNames } from './wire.ts'
 
 /** What a broker or a node of a cluster has at the top of its data directory. */
 export const brokerFiles: RegExp =
@@ -54,33 +56,29 @@ export async function finishPromotion(loaded: LoadedConfig, dataDir: string): Pr
       if (kind === FileOpKind.makeFolder) await syncIfThere(join(target, path))
   }
   const facts: NodeFacts = JSON.parse(readFileSync(join(target, 'node.json'), 'utf8'))
-  for (const table of tableNames) {
-    const rows = readRows(rowsFile(replicaFiles(replicas[0] as string), table))
-    const kept = table === 'metadata' ? rows.filter((row) => !isReplacement(row)) : rows
-    if (isCluster) replaceFile(nodeDisk, rowsFile(target, table), recordsOf(kept))
-    else if (kept.length > 0) await writeLmdb(join(target, table), kept)
-    if (table !== 'metadata') continue
-    const copied = copiedSpans(target, facts, [...restore(kept, () => {}).queues.keys()])
-    const promoted: Promoted = { since: copy.primaryClock, copied }
-    storeFile(standbyFile(dataDir, 'copied'), pack(promoted))
-  }
-  if (isCluster) {
-    foundCluster(
-      dataDir,
-      groupsFor(loaded, facts),
-      randomBytes(32).toString('hex'),
-      (path, content) => storeFile(join(dataDir, path), content),
-    )
-  }
+  const rowsOf = (table: TableName): Row[] =>
+    readRows(rowsFile(replicaFiles(replicas[0] as string), table))
+  const declared = rowsOf('metadata').filter((row) => !isReplacement(row))
+  await writeLmdb(metadataFolder(target), declared)
+  await writeLmdb(keyValueFolder(target), rowsOf('keyed'))
+  const copied = copiedSpans(target, facts, [...restore(declared, () => {}).queues.keys()])
+  const promoted: Promoted = { since: copy.primaryClock, copied }
+  storeFile(standbyFile(dataDir, 'copied'), pack(promoted))
+  if (isCluster) await becomeFounder(dataDir, facts, groupsOfNewCluster(loaded))
   nodeDisk.syncFolder(dataDir)
   updateState(dataDir, { promotion: { ...promotion, isDone: true } })
 }
 
-/** All groups have equally many shards, and the number of those cannot change without rewriting all messages. */
-function groupsFor(loaded: LoadedConfig, { shards }: NodeFacts): number {
-  let groups = groupsOfNewCluster(loaded)
-  while (shards % groups !== 0) groups--
-  return groups
+async function becomeFounder(dataDir: string, facts: NodeFacts, groups: number): Promise<void> {
+  const files = replicaFiles(replicaFolder(dataDir))
+  await reshardLocked(files, evenShards(facts.shards, groups), {}).catch(({ message }: Error) => {
+    throw new Error(
+      `the shards cannot be divided into ${groups} groups (${message}): without cluster settings, this node starts as a single one`,
+    )
+  })
+  await foundCluster(dataDir, groups, randomBytes(32).toString('hex'), (path, content) =>
+    storeFile(join(dataDir, path), content),
+  )
 }
 
 /** The links would keep the space of files that the broker removes. */
@@ -106,6 +104,7 @@ function isReplacement({ key, value }: Row): boolean {
 }
 
 async function writeLmdb(folder: string, rows: readonly Row[]): Promise<void> {
+  if (rows.length === 0) return
   const { openTable, writeTable } = await import('../../../store/metadata/lmdb-table.ts')
   const table = openTable(folder)
   writeTable(table, batchesOf(rows))

@@ -166,6 +166,8 @@ export class Session {
     const { log, dataDir } = this.parts
     if (!this.isCopying) log.info('this standby copies the data from its primary')
     const copy: Copy = { progress: new CopyProgress(log, () => freeBytes(dataDir), 'the primary') }
+    // The files skip blocks from before their copy, but the rows of a single node would replace later ones.
+    if (this.positions.length === 1) this.spool.clear()
     this.positions[group] = undefined
     this.copies.set(group, copy)
     void this.begin(this.copy(group, copy))

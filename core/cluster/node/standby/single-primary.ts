@@ -25,7 +25,6 @@ import type { ChangeSource } from './primary.ts'
 import { PrimaryEnd, serveChannel } from './primary.ts'
 import { emptyScratch, readJson, standbyFile, writeJson } from './standby-folder.ts'
 import type { Block, Welcome } from './wire.ts'
-import { tableNames } from './wire.ts'
 
 /** No backup has this file, so a restored node has another id. */
 interface Identity {
@@ -90,7 +89,8 @@ export class SinglePrimary implements ChangeSource {
   private sendCopy(scratch: string, channel: Channel): Promise<void> {
     const link = async (to: string): Promise<SnapshotEntry[]> => {
       const entries = await linkTree(this.folder, to, isCopied)
-      for (const table of tableNames) entries.push(await this.writeTable(table, to))
+      for (const table of ['metadata', 'keyed'] as const)
+        entries.push(await this.writeTable(table, to))
       return entries
     }
     const position = { id: this.head(), seen: [], ops: 0 }

@@ -34,6 +34,11 @@ export class Spool {
     this.size += headBytes + ops.length
   }
 
+  clear(): void {
+    if (this.fd !== undefined) nodeDisk.truncate(this.fd, 0)
+    this.size = 0
+  }
+
   /** The file is there afterwards, even without a block. */
   close(): void {
     nodeDisk.close(this.fd ?? nodeDisk.open(this.path, true))

@@ -23,6 +23,8 @@ import type { Opening } from './wire.ts'
 
 /** What a stopped primary had taken before is on its disk after so long. */
 const settleMs = 1000
+/** The primary may die after it was stopped, or lack a group. */
+const stallMs = 60_000
 const signals = ['SIGTERM', 'SIGINT'] as const
 
 /** Resolves when the data directory is that of a broker, and free for it. */
@@ -154,14 +156,14 @@ async function stopPrimary({ channels, dataId }: Primary): Promise<boolean> {
   }
 }
 
-/** Waits for a round that has begun after the primary had written its last message. False if the primary is gone. */
+/** Waits for a round that has begun after the primary had written its last message. False if no more rounds come. */
 async function catchUp(follower: Follower): Promise<boolean> {
   const settledAt = performance.now() + settleMs
-  for (let heardAt = settledAt; performance.now() - heardAt < silenceMs; await delay(20)) {
+  for (let busyAt = settledAt; performance.now() - busyAt < stallMs; await delay(20)) {
     const now = performance.now()
-    const { isConnected, lagMs = 0 } = follower.status()
+    const { isCopying, lagMs = 0 } = follower.status()
     if (now - lagMs >= settledAt) return true
-    if (isConnected) heardAt = now
+    if (isCopying) busyAt = now
   }
   return false
 }

@@ -56,6 +56,3 @@ export interface PrimaryStatus {
   readonly standby: StandbyStatus
   readonly replacement: Replacement | undefined
 }
-
-/** The two tables that a single node keeps in LMDB, and a cluster and a standby in files of rows. */
-export const tableNames = ['metadata', 'keyed'] as const
