@@ -32,6 +32,7 @@ export type OperatorCommand =
   | TraceCommand
   /** The queues with messages beside those that a promoted standby has. */
   | { readonly op: 'countUncopied'; readonly copied: readonly QueueSpan[] }
+  | { readonly op: 'logProgress'; readonly shard: number }
 
 type SettingCommand = VhostCommand | UserCommand | PolicyCommand | ParameterCommand | LimitCommand
 
@@ -445,6 +446,12 @@ export interface CommandReplies extends DelayReplies, StreamReplies, RouteReplie
   readonly listConsumers: ConsumerPage
   readonly loginAttempts: { readonly items: readonly LoginCounts[] }
   readonly openCounts: { readonly counts: readonly number[] }
+  readonly logProgress: {
+    readonly shards: number
+    /** All that the shard has taken is stored when `committed` reaches this. -1: that is not known yet. */
+    readonly barrier: number
+    readonly committed: number
+  }
   readonly countUncopied: { readonly items: readonly QueueCount[] }
   readonly refusingLimits: { readonly items: readonly LimitRefusals[] }
   readonly forgetLoginAttempts: Done

@@ -189,6 +189,7 @@ export type RegistryCommandName = Exclude<
   | DeclarationCommandName
   | 'tryCommands'
   | 'countUncopied'
+  | 'logProgress'
   | RouteCommandName
   | TraceCommandName
 >

@@ -54,7 +54,7 @@ import { findFullQueues, listDependants, ownersOf, tryRoute } from './routes/rou
 import { resetOffset, streamOffsets } from './stream-offsets.ts'
 import { peekStream } from './stream-peek.ts'
 import { deleteTrace, joinTraces, listTraces, readTrace, startTrace } from './trace-commands.ts'
-import { countUncopied } from './uncopied-messages.ts'
+import { countUncopied, logProgress } from './uncopied-messages.ts'
 
 export interface CommandContext extends JobContext {
   readonly taps: MessageTaps
@@ -200,6 +200,7 @@ const shardCommands: { readonly [K in CommandName]?: ShardCommand<K> } = {
     run: ({ state }, command, done) => done(findFullQueues(state, command)),
     join: (one, other) => ({ ids: [...one.ids, ...other.ids] }),
   },
+  logProgress: onShard(({ shard }) => shard, logProgress),
   countUncopied: {
     shardsFor: allShards,
     run: ({ state }, command, done) => done(countUncopied(state, command)),
@@ -218,6 +219,7 @@ const shardCommands: { readonly [K in CommandName]?: ShardCommand<K> } = {
     | 'findFullQueues'
     | 'listDependants'
     | 'countUncopied'
+    | 'logProgress'
     | TraceCommandName]: ShardCommand<K>
 }
 

@@ -1,4 +1,4 @@
-// Counts the messages of this shard that a promoted standby does not have.
+// Tells which messages of this shard a standby that takes over cannot have.
 
 import type { CommandAnswer, CommandOf } from '../../../shared/bus/commands.ts'
 import type { QueueCount, QueueSpan } from '../../../shared/standby.ts'
@@ -7,6 +7,12 @@ import type { Queue } from '../../model/queue/queue.ts'
 import { waitingCount } from '../../model/queue/queue.ts'
 import { StreamQueue } from '../../model/stream/stream-queue.ts'
 import type { ShardState } from '../state/shard-state.ts'
+
+/** Another shard answers a message only when it has stored it. */
+export function logProgress({ log, peers, shards }: ShardState): CommandAnswer<'logProgress'> {
+  const barrier = peers.some((peer) => peer?.awaitsAnswers) ? -1 : log.barrier()
+  return { shards, barrier, committed: log.committedUpTo }
+}
 
 export function countUncopied(
   state: ShardState,

@@ -1,6 +1,7 @@
 // Answers a standby, on a single node or on the leader of a group. It only ever reads what the broker has left for it
 // in memory, so no write waits for a standby.
 
+import { setTimeout as delay } from 'node:timers/promises'
 import { wallNow } from '../../../../shared/bus/wall-clock.ts'
 import { registryGroup } from '../../../../shared/placement.ts'
 import type { LeftBehind, Replacement, StandbyStatus } from '../../../../shared/standby.ts'
@@ -23,6 +24,7 @@ export interface ChangeSource {
 }
 
 const namedQueuesMax = 100
+const logLookMs = 10
 
 export class PrimaryEnd {
   private readonly node: LinkedNode
@@ -106,8 +108,23 @@ export class PrimaryEnd {
   private async giveWay(dataId: string, promoted: Promoted | undefined): Promise<Replacement> {
     if (dataId !== this.source.welcome().dataId) throw new Error('it has other data')
     const stopped = (await this.replacement()) ?? (await this.store({ at: wallNow() }))
+    if (promoted === undefined) await this.awaitLogs()
     if (promoted === undefined || stopped.left !== undefined) return stopped
     return this.store({ ...stopped, left: await this.count(promoted) })
+  }
+
+  /** Afterwards, a poll gets every message that was taken before publishes were stopped. */
+  private async awaitLogs(): Promise<void> {
+    for (let shard = 0, shards = 1; shard < shards; shard++) {
+      for (let goal = Number.POSITIVE_INFINITY; ; await delay(logLookMs)) {
+        const answer = await this.node.admin({ op: 'logProgress', shard })
+        if (answer.error !== undefined) throw new Error(answer.error.text)
+        shards = answer.shards
+        // Consumers keep moving the barrier, and a new leader begins to count again.
+        if (answer.barrier >= 0) goal = Math.min(goal, answer.barrier)
+        if (answer.committed >= goal) break
+      }
+    }
   }
 
   private async count({ since, copied }: Promoted): Promise<LeftBehind> {

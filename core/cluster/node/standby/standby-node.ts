@@ -11,7 +11,6 @@ import { makeFolder } from '../../../store/files/disk.ts'
 import { requireLock, unusableDirectory } from '../../../store/files/node-directory.ts'
 import { ask } from './channels.ts'
 import type { Primary } from './connection.ts'
-import { silenceMs } from './connection.ts'
 import type { ControlAnswer } from './control-socket.ts'
 import { secondsOf, serveControl } from './control-socket.ts'
 import { Follower } from './follower.ts'
@@ -21,8 +20,6 @@ import type { StandbyState } from './standby-folder.ts'
 import { readState, updateState } from './standby-folder.ts'
 import type { Opening } from './wire.ts'
 
-/** What a stopped primary had taken before is on its disk after so long. */
-const settleMs = 1000
 /** The primary may die after it was stopped, or lack a group. */
 const stallMs = 60_000
 const signals = ['SIGTERM', 'SIGINT'] as const
@@ -132,7 +129,7 @@ async function promote(
       `This standby is promoted, and starts to serve. ${behind}`,
       isStopped
         ? 'The old primary takes no more publishes.'
-        : 'The old primary does not answer. If it still runs, it takes publishes until this node reaches it, so keep clients away from it.',
+        : 'The old primary has not answered that it stops. If it still runs, it takes publishes until this node reaches it, so keep clients away from it.',
     ],
     facts: {
       lag_seconds: secondsOf(lagMs),
@@ -144,7 +141,7 @@ async function promote(
 
 /** A cluster that has lost a group answers the connection, but cannot finish this. */
 async function stopPrimary({ channels, dataId }: Primary): Promise<boolean> {
-  const timer = setTimeout(() => channels.close(), silenceMs)
+  const timer = setTimeout(() => channels.close(), stallMs)
   try {
     await ask(channels, { purpose: 'replace', dataId } satisfies Opening)
     return true
@@ -158,7 +155,7 @@ async function stopPrimary({ channels, dataId }: Primary): Promise<boolean> {
 
 /** Waits for a round that has begun after the primary had written its last message. False if no more rounds come. */
 async function catchUp(follower: Follower): Promise<boolean> {
-  const settledAt = performance.now() + settleMs
+  const settledAt = performance.now()
   for (let busyAt = settledAt; performance.now() - busyAt < stallMs; await delay(20)) {
     const now = performance.now()
     const { isCopying, lagMs = 0 } = follower.status()

@@ -14,7 +14,7 @@ export type Opening =
   | { readonly purpose: 'changes'; readonly group: number }
   /** A snapshot follows (core/cluster/replica/snapshot.ts). */
   | { readonly purpose: 'copy'; readonly group: number }
-  /** The primary is to take no more publishes. The answer is its Replacement. */
+  /** The primary is to take no more publishes. The answer is its Replacement, and comes when all earlier ones are stored. */
   | { readonly purpose: 'replace'; readonly dataId: string; readonly promoted?: Promoted }
   /** The answer is a PrimaryStatus. */
   | { readonly purpose: 'status' }
