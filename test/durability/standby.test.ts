@@ -24,7 +24,7 @@ import {
   takeAll,
 } from '../support/standby.ts'
 import { connectAsGuest, streams } from '../support/stream-library.ts'
-import { eventually, pause } from '../support/wait.ts'
+import { eventually, pause, within } from '../support/wait.ts'
 
 const [data, otherData] = [keptData(), keptData()]
 const queues = ['a', 'b', 'c', 'd']
@@ -201,8 +201,11 @@ describe.skipIf(externalBroker() !== undefined || throughCluster)('a standby', (
     await expect(streamClient.declarePublisher({ stream: 'log' })).rejects.toThrow()
     await streamClient.close()
     const device = await deviceOf(primary, 'device')
-    await expect(device.publishAsync('state', 'x', { qos: 1 })).rejects.toThrow(/authorized/)
-    await device.endAsync()
+    const outcome = new Promise((resolve) => {
+      device.on('close', () => resolve('closed'))
+      device.publish('state', 'x', { qos: 1 }, (error) => error ?? resolve('acknowledged'))
+    })
+    expect(await within('the publish of MQTT ends', outcome)).toBe('closed')
     await standby.serves()
     const promoted = await clientOf(standby)
     await ledger.publish(promoted.channel, 1)
