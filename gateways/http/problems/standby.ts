@@ -34,7 +34,7 @@ export async function findStandbyTrouble({ api, now }: Watch): Promise<Problem[]
   const lagMsMax = api.settings['standby.lag_max']
   if (standby === undefined) return []
   const { isConnected, lagMs, silentMs } = standby
-  // After a start or a takeover, a standby needs a moment to come back.
+  // After a start of this node, a standby needs a moment to come back.
   if ((lagMs ?? (isConnected ? Number.POSITIVE_INFINITY : silentMs)) <= lagMsMax) return []
   const lag = lagMs === undefined ? 'has no complete copy yet' : `is ${duration(lagMs)} behind`
   return [
