@@ -40,7 +40,7 @@ test.runIf(isNightly)('nothing that was confirmed is lost', { timeout: 0 }, asyn
   const names = CLUSTER_ONLY?.split(',') ?? Object.keys(faults)
   expect(Object.keys(faults)).toEqual(expect.arrayContaining(names))
   const cluster = new TestCluster()
-  const load = new Load(cluster, 300)
+  const load = new Load(cluster, isGrowing ? 800 : 300)
   onTestFinished(async () => {
     await load.stop()
     saveLogs(cluster)
