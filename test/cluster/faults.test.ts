@@ -53,9 +53,10 @@ test.runIf(isNightly)('nothing that was confirmed is lost', { timeout: 0 }, asyn
     hasDefaultTimeouts: true,
     hasOwnClocks: true,
     machines,
-    ...(isGrowing && { size: 6, zones }),
+    ...(isGrowing && { size: 5, zones }),
     settings: [
       `shards=${process.env['CLUSTER_SHARDS'] ?? 2}`,
+      ...(isGrowing ? ['cluster.leaders=3'] : []),
       'loopback_users=none',
       'cluster.feed_max=8MiB',
     ],
@@ -65,7 +66,12 @@ test.runIf(isNightly)('nothing that was confirmed is lost', { timeout: 0 }, asyn
   const delays = monitorEventLoopDelay({ resolution: 100 })
   delays.enable()
   for (let done = 0; done < count;) {
-    await load.start()
+    // Clients on all nodes of a larger cluster would leave it no processor time.
+    await load.start(
+      isGrowing
+        ? zones.flatMap((zone) => cluster.nodes.find((node) => node.zone === zone) ?? [])
+        : undefined,
+    )
     let nodes = await cluster.healthy()
     do {
       // With several leaders, the other nodes lead shards too.
@@ -83,6 +89,7 @@ test.runIf(isNightly)('nothing that was confirmed is lost', { timeout: 0 }, asyn
         victim: nodes[index] as TestNode,
         others: nodes.toSpliced(index, 1),
       })
+      saveLogs(cluster)
       await load.flows(cluster.nodes)
       nodes = await cluster.healthy()
       if (hasGroups && random.chance(0.7)) nodes = await cluster.spreadLeaders()

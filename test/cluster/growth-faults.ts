@@ -1,4 +1,4 @@
-// What can happen to a cluster whose nodes come and go, in three zones. It keeps five to seven nodes.
+// What can happen to a cluster whose nodes come and go, in three zones. It keeps five or six nodes.
 
 import { pause } from '../support/wait.ts'
 import type { TestCluster, TestNode } from './cluster.ts'
@@ -22,7 +22,7 @@ function spareNode({ nodes }: TestCluster, preferred: TestNode): TestNode {
 
 async function joinOrLeave(scene: Scene): Promise<void> {
   const { cluster, victim } = scene
-  if (cluster.nodes.length + Math.random() * 2 < 7) await join(scene)
+  if (cluster.nodes.length < 6) await join(scene)
   else await cluster.leave(spareNode(cluster, victim))
   await cluster.holders()
 }

@@ -68,6 +68,7 @@ export class Load {
   /** For each client, when it began the last thing that the broker has answered. */
   private readonly progress: Map<string, number> = new Map()
   private readonly lives: Set<AbortController> = new Set()
+  private readonly entrances: Set<TestNode> = new Set()
   private clients: Promise<void>[] = []
   private isRunning = false
   private names = 0
@@ -111,12 +112,14 @@ export class Load {
     })
     this.isRunning = true
     this.clients = []
+    this.entrances.clear()
     for (const node of entrances) this.enter(node)
     await this.flows(entrances)
   }
 
   /** Adds clients on this node. */
   enter(node: TestNode): void {
+    this.entrances.add(node)
     this.clients.push(
       ...publisherKinds.map((each) => this.keep((life) => this.publish(node, each, life))),
       ...consumedQueues.map((queue) => this.keep((life) => this.consume(node, queue, life))),
@@ -145,7 +148,9 @@ export class Load {
       'declarer',
       'stream reader',
     ]
-    for (const { name } of nodes) {
+    const entrances = nodes.filter((node) => this.entrances.has(node))
+    if (entrances.length === 0) throw new Error('none of these nodes has clients')
+    for (const { name } of entrances) {
       for (const kind of kinds) {
         const client = `${kind} on ${name}`
         await this.cluster.until(
