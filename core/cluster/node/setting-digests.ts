@@ -18,6 +18,7 @@ const ownSettings = [
   /^standby\.(listen|primary|buffer)$/,
   /^(shards|shard_thread|thread_timeout|queue_memory_budget|max_connections|core_dumps|cluster_name|node_tags)$/,
   /^cluster\.(nodes?|secret|port|nats_server|failure_timeout|standby|leaders)$/,
+  /^standby\.(listen|primary)$/,
 ]
 
 /** The digests are keyed, since some settings are passwords. */
