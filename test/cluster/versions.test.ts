@@ -1,6 +1,7 @@
 // This build opens the data directories of a cluster of each release, as the loss of all three machines left them.
 // test/durability/versions.test.ts says how one is added.
 
+import { isNightly } from '../support/nightly.ts'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -58,6 +59,14 @@ test.runIf(hasNatsServer()).each(readdirSync(folder))(
     unpackTo(cluster.folder, join(folder, archive))
     moveToFreePorts(cluster)
     await cluster.start()
+    if (isNightly) {
+      // It can grow, and the new nodes then have all that the first one had.
+      for (const letter of 'de') await cluster.join(letter)
+      await cluster.holders()
+      await cluster.leave(cluster.nodes[0] as TestNode)
+      const counts = [...(await cluster.holders()).values()].map(({ length }) => length)
+      expect(counts.sort()).toEqual([1, 1, 2, 2])
+    }
     const [, follower] = await cluster.healthy()
     await things.expectDefinitions(brokerOf(follower))
     await things.expectMessages(brokerOf(follower))
