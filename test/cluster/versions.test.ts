@@ -1,7 +1,6 @@
 // This build opens the data directories of a cluster of each release, as the loss of all three machines left them.
 // test/durability/versions.test.ts says how one is added.
 
-import { isNightly } from '../support/nightly.ts'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -10,6 +9,7 @@ import { clusterFile } from '../../core/store/files/layout.ts'
 import { archiveTo, recording, unpackTo } from '../durability/archives.ts'
 import * as things from '../durability/stored-things.ts'
 import type { Broker } from '../support/broker.ts'
+import { isNightly } from '../support/nightly.ts'
 import { hasNatsServer } from '../support/tools.ts'
 import type { TestNode } from './cluster.ts'
 import { TestCluster } from './cluster.ts'
