@@ -1,8 +1,6 @@
 // The main thread of a cluster node. It connects the parts, and takes clients to the leaders.
 
-import { readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
-import { availableParallelism } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Audit } from '../../../shared/audit.ts'
 import type { CommandAnswer, CommandName, CommandOf } from '../../../shared/bus/commands.ts'
@@ -13,7 +11,6 @@ import type {
   LeaderMove,
   NodeAction,
   ProcessFacts,
-  SettingDigests,
 } from '../../../shared/cluster.ts'
 import { actionRefusal, movesTo } from '../../../shared/cluster.ts'
 import type { ListeningAddress } from '../../../shared/listening-address.ts'
@@ -21,8 +18,6 @@ import type { ErrorFields, Log } from '../../../shared/log.ts'
 import { createLog } from '../../../shared/log.ts'
 import type { NodeAnswer, NodeRequest } from '../../../shared/node-control.ts'
 import { groupOfShard, registryGroup, registryShard } from '../../../shared/placement.ts'
-import { residentBytes } from '../../../shared/system/resident-bytes.ts'
-import { warrenVersion } from '../../../shared/version.ts'
 import type { LoadedConfig } from '../../node/config/load.ts'
 import { isSet } from '../../node/config/resolution.ts'
 import type { NodeControl } from '../../node/supervisor/node-control.ts'
@@ -35,7 +30,7 @@ import { removeServers } from '../nats/server-removal.ts'
 import { feedName, placeFeed } from '../nats/stream-placement.ts'
 import type { ClusterClock } from '../rules/cluster-clock.ts'
 import type { MemberList, NodeAddress } from '../rules/member-list.ts'
-import { describeChange, findNode, namesOf } from '../rules/member-list.ts'
+import { describeChange, findNode, holdersOf, namesOf } from '../rules/member-list.ts'
 import type { ClusterFacts, NodeFacts, NodeStatus } from '../rules/membership.ts'
 import { newsOf } from '../rules/membership.ts'
 import { Admission } from './admission.ts'
@@ -58,6 +53,7 @@ import { withGroups } from './member-views.ts'
 import type { LinkRequest, NodeLinks } from './node-links.ts'
 import type { PeerLeaders } from './other-leaders.ts'
 import { Pings } from './pings.ts'
+import { ProcessReport } from './process-report.ts'
 import { relayHttp } from './relay.ts'
 import { ServerKeeper } from './server-keeper.ts'
 import { digestSettings } from './setting-digests.ts'
@@ -86,8 +82,6 @@ export interface ClusterNodeParts {
 
 const updateMs = 50
 const answerMs = 30_000
-/** The size of the process is read from a file, and the status is built a hundred times a second. */
-const residentMs = 1000
 const takeoverWaitMs = 1000
 /** When a new leader serves, the nodes take about so long to restore their sessions there. */
 const restoreMs = 150
@@ -117,10 +111,8 @@ export class ClusterNode {
   private readonly freeSpace: FreeSpaceWatch = new FreeSpaceWatch()
   private readonly memory: BrokerMemory = new BrokerMemory()
   private readonly logForwarder: LogForwarder = new LogForwarder((lines) => this.forwardLog(lines))
-  private readonly processors: number = availableParallelism()
-  private readonly settings: SettingDigests
+  private readonly report: ProcessReport
   private readonly askedReplicas: number | undefined
-  private resident = { bytes: 0, at: Number.NEGATIVE_INFINITY }
   private cluster: ClusterFacts | undefined
   private drained = false
   private isFavoured = false
@@ -130,7 +122,8 @@ export class ClusterNode {
   constructor(parts: ClusterNodeParts) {
     const length = parts.loaded.config['cluster.leaders']
     this.parts = parts
-    this.settings = digestSettings(parts.loaded.config)
+    const settings = digestSettings(parts.loaded.config)
+    this.report = new ProcessReport({ ...parts, settings, freeSpace: this.freeSpace })
     if (isSet(parts.loaded.lines, 'cluster.replicas'))
       this.askedReplicas = Number(parts.loaded.config['cluster.replicas'])
     this.cluster = knownFacts(parts.directory.path)
@@ -155,11 +148,17 @@ export class ClusterNode {
       freeSpace: this.freeSpace,
     })
     this.pings = new Pings({
-      settings: this.settings,
+      settings,
       ...parts,
       memberships: this.groups.map((group) => group.membership),
       status: () => this.first.status(performance.now()),
       otherGroups: () => this.groups.slice(1).map((group) => group.ownStatus(performance.now())),
+      isFollower: (name) =>
+        this.groups.some(
+          ({ broker }, group) =>
+            broker !== undefined &&
+            (group === registryGroup || holdersOf(parts.plan.members, group).includes(name)),
+        ),
       onStatus: (status) => this.learnFrom(status),
       onNews: this.onChange,
     })
@@ -520,10 +519,7 @@ export class ClusterNode {
   }
 
   private facts(now: number): NodeFacts {
-    const { plan, service, listening, localToken, certificates } = this.parts
-    const { live } = this.parts.control
-    if (now - this.resident.at >= residentMs)
-      this.resident = { bytes: residentBytes(readFileSync), at: now }
+    const { plan, service } = this.parts
     return {
       name: plan.own.name,
       members: plan.members,
@@ -543,26 +539,7 @@ export class ClusterNode {
       diskShortage: this.freeSpace.shortage,
       isStopping: this.stopping,
       isMemoryHigh: this.memory.isHigh,
-      process: {
-        version: warrenVersion,
-        pid: process.pid,
-        uptimeMs: Math.round(now),
-        processors: this.processors,
-        memoryUsed: this.resident.bytes,
-        memoryLimit: live.memoryLimit,
-        diskFree: this.freeSpace.freeBytes,
-        diskTotal: this.freeSpace.totalBytes,
-        diskLimit: live.diskLimit,
-        logFiles: live.logFiles,
-        tags: live.values.node_tags ?? [],
-        dataDir: this.parts.directory.path,
-        listeners: listening,
-        certificates: certificates.files,
-        expiringLists: certificates.expiringLists,
-        tlsProblem: certificates.problem,
-        settings: this.settings,
-        localToken,
-      },
+      process: this.report.at(now),
     }
   }
 

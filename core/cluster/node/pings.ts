@@ -29,6 +29,8 @@ export interface PingParts {
   /** The status of this node in the first group, and what differs in the others. */
   readonly status: () => NodeStatus
   readonly otherGroups: () => readonly GroupStatus[]
+  /** Whether this node leads a group that the other holds, or the registry. It then needs a lease, or the other's lag. */
+  readonly isFollower: (name: string) => boolean
   /** Called for the status of any node, also of one that is not known as a member. */
   readonly onStatus: (status: NodeStatus) => void
   readonly onNews: () => void
@@ -50,7 +52,12 @@ interface Ping {
   readonly padding?: Uint8Array | undefined
 }
 
+/** The large parts of a status. A ping has only those that have changed since the last one on its connection. */
+const lastingKeys = ['members', 'cluster', 'process'] as const
+
 const intervalMs = 200
+/** A node that is no follower is pinged only so often within the timeout, or large clusters would do little else. */
+const pingsPerTimeout = 3
 /**
  * A network with a wrong MTU passes small packets and drops full ones, which messages need. So the first ping of a
  * connection, and one in so many afterwards, is larger than a jumbo frame.
@@ -69,8 +76,10 @@ export class Pings {
   private readonly wakers: Map<string, () => void> = new Map()
   private readonly watched: Set<string> = new Set()
   private readonly latest: Map<string, Ping> = new Map()
-  /** By node. Each of 15 gets 140 pings and answers a second, and only few of them are worth a look at all groups. */
+  /** By node. Only few of its pings are worth a look at all groups. */
   private readonly news: Map<string, string> = new Map()
+  private readonly lastSent: WeakMap<Socket, NodeStatus> = new WeakMap()
+  private readonly lastReceived: WeakMap<Socket, NodeStatus> = new WeakMap()
   private sent = 0
 
   constructor(parts: PingParts) {
@@ -136,7 +145,8 @@ export class Pings {
 
   /** Returns when the connection fails, and the next attempt to connect tells why. Throws if no ping is answered. */
   private async ping(name: string, socket: Socket): Promise<void> {
-    const { clock, links, plan } = this.parts
+    const { clock, links, plan, isFollower } = this.parts
+    const seldomMs = Math.min(Math.max(intervalMs, plan.timeoutMs / pingsPerTimeout), 1000)
     const silence = new Error('it accepts connections, but answers no large ping: check the MTU')
     socket.setTimeout(plan.timeoutMs + intervalMs, () => socket.destroy(silence))
     let answers = 0
@@ -145,7 +155,7 @@ export class Pings {
         const [sentAt, from] = [performance.now(), monotonicNow()]
         const pause = new Promise<void>((resolve) => {
           this.wakers.set(name, resolve)
-          setTimeout(resolve, intervalMs)
+          setTimeout(resolve, isFollower(name) ? intervalMs : seldomMs)
         })
         await this.send(socket, answers % pingsPerLargeOne === 0 ? largePadding : undefined)
         const { time, agreedTime, status, order } = await this.receive(socket, sentAt)
@@ -162,7 +172,11 @@ export class Pings {
   }
 
   private send(socket: Socket, padding?: Uint8Array): Promise<void> {
-    const [status, otherGroups] = [this.parts.status(), this.parts.otherGroups()]
+    const [whole, otherGroups] = [this.parts.status(), this.parts.otherGroups()]
+    const [status, last] = [{ ...whole }, this.lastSent.get(socket)]
+    for (const key of lastingKeys)
+      if (last && last[key] === whole[key]) Object.assign(status, { [key]: undefined })
+    this.lastSent.set(socket, whole)
     const order = { process: this.parts.links.process, number: this.sent++ }
     const times = { time: Date.now(), agreedTime: wallNow() }
     const { addresses, watch } = this.parts.links
@@ -178,7 +192,12 @@ export class Pings {
   }
 
   private async receive(socket: Socket, sentAt?: number): Promise<Ping> {
-    const ping = this.newest(await readFrame<Ping>(socket))
+    const read = await readFrame<Ping>(socket)
+    const last = this.lastReceived.get(socket)
+    for (const key of lastingKeys)
+      Object.assign(read.status, { [key]: read.status[key] ?? last?.[key] })
+    this.lastReceived.set(socket, read.status)
+    const ping = this.newest(read)
     this.parts.onStatus(ping.status)
     for (const [group, membership] of this.parts.memberships.entries())
       membership.hear({ ...ping.status, ...ping.otherGroups[group - 1] }, performance.now(), sentAt)

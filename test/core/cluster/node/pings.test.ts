@@ -15,7 +15,8 @@ test('a status that was overtaken does not count, but that of a new process does
     memberships: [membership],
     links: { addresses: new Map(), watch: new LinkWatch(10_000), holders: new NameHolders() },
     plan: { members: { nodes: [] } },
-    status() {},
+    status: () => ({}),
+    isFollower: () => true,
     otherGroups() {},
     onStatus() {},
     onNews() {},
@@ -27,7 +28,7 @@ test('a status that was overtaken does not count, but that of a new process does
   onTestFinished(() => void socket.end(() => server.close()))
   const epochAfter = async (epoch: number, order: object) => {
     await writeFrame(socket, {
-      status: { name: 'b', epoch },
+      status: { name: 'b', epoch, ...(epoch === 65 && { process: { pid: 7 } }) },
       order,
       otherGroups: [],
       addresses: {},
@@ -39,6 +40,8 @@ test('a status that was overtaken does not count, but that of a new process does
   expect(await epochAfter(65, { process: 'first', number: 8 })).toBe(65)
   expect(await epochAfter(0, { process: 'first', number: 7 })).toBe(65)
   expect(await epochAfter(0, { process: 'second', number: 0 })).toBe(0)
+  // A large part that is left out is still the same.
+  expect(membership.alive(0)[0]?.process).toEqual({ pid: 7 })
 })
 
 test('each reason why a node is down is logged once, also if they take turns', async () => {
@@ -84,7 +87,8 @@ test('the first ping is larger than a jumbo frame, and the log names the MTU if 
     plan: { members, own: { name: 'a' }, timeoutMs: 0 },
     clock: { forget() {} },
     log: { warn },
-    status() {},
+    status: () => ({}),
+    isFollower: () => true,
     otherGroups() {},
     onNews() {},
   }
