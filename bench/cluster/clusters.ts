@@ -120,7 +120,7 @@ export async function startWarrenCluster(
   }
 }
 
-function callApi(
+export function callApi(
   { target }: Broker,
   path: string,
   method = 'GET',

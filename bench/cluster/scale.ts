@@ -12,12 +12,12 @@ import { answerHelp } from '../runner/help.ts'
 import { runLoad } from '../runner/run-load.ts'
 import { median, medianRatio } from '../runner/statistics.ts'
 import type { WarrenCluster } from './clusters.ts'
-import { startWarrenCluster } from './clusters.ts'
+import { callApi, startWarrenCluster } from './clusters.ts'
 
 answerHelp(`Measures clusters of several sizes in turns, each node in a network namespace. It needs root, ip and nft.
 
   unshare --net --mount sh -c 'ip link set lo up && node dist/bench/cluster/scale.js'
-      [--sizes 3,6,9] [--rounds 3] [--seconds 8] [--warmup 15] [--set key=value]
+      [--sizes 3,6,9] [--rounds 3] [--seconds 10] [--warmup 60] [--set key=value]
 
 A size such as 3/1 has three nodes and one group of shards. The ratios are against the first size.`)
 
@@ -25,8 +25,8 @@ const { values } = parseArgs({
   options: {
     sizes: { type: 'string', default: '3,6,9' },
     rounds: { type: 'string', default: '3' },
-    seconds: { type: 'string', default: '8' },
-    warmup: { type: 'string', default: '15' },
+    seconds: { type: 'string', default: '10' },
+    warmup: { type: 'string', default: '60' },
     set: { type: 'string', multiple: true, default: [] },
   },
 })
@@ -36,6 +36,8 @@ const queues = 90
 /** That is about 1 GB, beside which the logs of the shards are small. */
 const backlog = { mode: 'deep', role: 'publish', confirm: 200, size: 8192, messages: 1400 } as const
 const idleSeconds = 5
+/** Nine nodes on two cores take minutes to declare and delete the queues. */
+const loadMsMax = 600_000
 const shape = { queueType: 'quorum', persistent: true, size: 1024, bodies: 'random' } as const
 
 const titles = {
@@ -87,6 +89,11 @@ async function usageWithin(
   return (key) => after.map((usage, index) => usage[key] - (before[index] as Usage)[key])
 }
 
+async function untilConsumers(node: Broker, count: number): Promise<void> {
+  while (((await (await callApi(node, '/consumers')).json()) as unknown[]).length < count)
+    await sleep(500)
+}
+
 async function measure(cluster: WarrenCluster): Promise<Figures> {
   const { nodes, folders } = cluster
   const [warmup, seconds] = [Number(values.warmup), Number(values.seconds)]
@@ -108,9 +115,15 @@ async function measure(cluster: WarrenCluster): Promise<Figures> {
   }
   const loads = Promise.all(
     nodes.map(({ target }, index) =>
-      runLoad({ ...target, ...shape, ...clients, run: `flow${index}`, warmup, seconds }),
+      runLoad(
+        { ...target, ...shape, ...clients, run: `flow${index}`, warmup, seconds },
+        undefined,
+        loadMsMax,
+      ),
     ),
   )
+  // The loads begin when they have declared their queues.
+  await untilConsumers(nodes[0] as Broker, queues)
   await sleep(warmup * 1000)
   const used = await usageWithin(cluster, seconds)
   const perS = sum((await loads).map(({ deliveredPerS }) => deliveredPerS))

@@ -24,12 +24,13 @@ const DEEP_TIMEOUT_MS = 60 * 60_000
 export async function runLoad(
   options: Partial<LoadOptions>,
   onProgress: (progress: DeepProgress) => void = () => {},
+  timeout: number = timeoutOf(options),
 ): Promise<LoadResult> {
   const suffix = extname(import.meta.url)
   const main = fileURLToPath(new URL(`../load/main${suffix}`, import.meta.url))
   const child = spawn(process.execPath, [main, ...toArgs(options)], {
     stdio: ['ignore', 'pipe', 'pipe'],
-    timeout: timeoutOf(options),
+    timeout,
   })
   let output = ''
   let errors = ''
