@@ -121,7 +121,9 @@ async function measureCluster(
   if (natsServer === undefined || !isChosen('cluster', options) || peer.kind !== 'auto')
     return { rows: [], failures: [], programs: [] }
   const version = execFileSync(natsServer, ['--version'], { encoding: 'utf8' })
-  const run = { only: clusterRows, rounds, seconds, warmup: clusterWarmup, settings: [] }
+  // Each row has one queue. bench/cluster/scale.ts has what several groups cost and bring.
+  const settings = ['cluster.leaders=1']
+  const run = { only: clusterRows, rounds, seconds, warmup: clusterWarmup, settings }
   const report = await measureClusters({ ...run, peer: peer.kind }, progress)
   return { ...report, programs: [version.trim().replace(': v', ' ')] }
 }

@@ -92,7 +92,7 @@ Warren and LavinMQ confirm a persistent message only after it is synced. RabbitM
   },
   {
     title: 'A cluster',
-    text: `Three nodes of Warren and three of RabbitMQ share this one machine and its disk, so the rates say little about three machines. LavinMQ's cluster is not measured. The queues are quorum queues, and the clients are on the node that leads theirs unless the row says otherwise. The processor time is that of all nodes, for Warren with its nats-servers.
+    text: `Three nodes of Warren and three of RabbitMQ share this one machine and its disk, so the rates say little about three machines. LavinMQ's cluster is not measured. Warren has one group of shards here, and [a page of its own](cluster-sizes.md) for more. The queues are quorum queues, and the clients are on the node that leads theirs unless the row says otherwise. The processor time is that of all nodes, for Warren with its nats-servers.
 
 Most of a single confirm is JetStream's commit. A failover is the longest pause between two confirms for a client of another node. It grows with the number of streams, connections and declarations.`,
     scenarios: ['cluster'],
