@@ -4,7 +4,7 @@ import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { expect, onTestFinished, test } from 'vitest'
 import { Random } from '../sim/random.ts'
-import { clusterLeaders } from '../support/broker.ts'
+import { clusterLeaders, leadersSetting } from '../support/broker.ts'
 import { firstSeed, hasMachines, isNightly } from '../support/nightly.ts'
 import type { TestNode } from './cluster.ts'
 import { TestCluster } from './cluster.ts'
@@ -15,7 +15,6 @@ import { createDisk, createMachines, unmountDisk } from './machines.ts'
 
 const { CLUSTER_LOGS, CLUSTER_ONLY } = process.env
 const isGrowing = process.env['CLUSTER_GROWS'] !== undefined
-const hasGroups = isGrowing || clusterLeaders > 1
 const count = Number(process.env['CLUSTER_FAULTS'] ?? 100)
 const faultsPerCheck = 10
 
@@ -56,7 +55,7 @@ test.runIf(isNightly)('nothing that was confirmed is lost', { timeout: 0 }, asyn
     ...(isGrowing && { size: 5, zones }),
     settings: [
       `shards=${process.env['CLUSTER_SHARDS'] ?? 2}`,
-      ...(isGrowing ? ['cluster.leaders=3'] : []),
+      ...leadersSetting,
       'loopback_users=none',
       'cluster.feed_max=8MiB',
     ],
@@ -75,7 +74,9 @@ test.runIf(isNightly)('nothing that was confirmed is lost', { timeout: 0 }, asyn
     let nodes = await cluster.healthy()
     do {
       // With several leaders, the other nodes lead shards too.
-      const index = random.chance(hasGroups ? 0.4 : 0.7) ? 0 : random.between(1, nodes.length - 1)
+      const index = random.chance(clusterLeaders > 1 ? 0.4 : 0.7)
+        ? 0
+        : random.between(1, nodes.length - 1)
       const name = random.pick(names) as string
       const role = index === 0 ? 'leader' : 'follower'
       console.log(
@@ -92,7 +93,7 @@ test.runIf(isNightly)('nothing that was confirmed is lost', { timeout: 0 }, asyn
       saveLogs(cluster)
       await load.flows(cluster.nodes)
       nodes = await cluster.healthy()
-      if (hasGroups && random.chance(0.7)) nodes = await cluster.spreadLeaders()
+      if (clusterLeaders > 1 && random.chance(0.7)) nodes = await cluster.spreadLeaders()
       // If this process was suspended or starved, so were the nodes.
       const [took, heldUp] = [performance.now() - since, delays.max / 1e6].map(Math.round)
       console.log(
