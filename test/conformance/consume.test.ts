@@ -41,7 +41,7 @@ describeBrokers('consume', (use) => {
   it('makes a consumer tag when the client gives none', async () => {
     const channel = await use().channel()
     const { queue } = await channel.assertQueue('', { exclusive: true })
-    const { consumerTag } = await consume(channel, queue)
+    const { consumerTag } = await channel.consume(queue, () => {})
     expect(consumerTag).toMatch(/^amq\.ctag-[A-Za-z0-9_-]{22}$/)
   })
 

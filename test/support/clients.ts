@@ -205,7 +205,10 @@ export async function connectionError(
   return await within('the broker closes the connection', closed)
 }
 
-/** Starts a consumer that keeps what it gets; it acknowledges nothing by itself. */
+/**
+ * Starts a consumer that keeps what it gets; it acknowledges nothing by itself. Its tag is counted, since the random
+ * letters of the broker's own can spell a word that a test looks for on a page or in a log.
+ */
 export async function consume(
   channel: Channel,
   queue: string,
@@ -217,7 +220,8 @@ export async function consume(
     if (message === null) cancelled = true
     else messages.push(message)
   }
-  const { consumerTag } = await channel.consume(queue, take, options)
+  const tagged = { consumerTag: `tag-${++nameCount}`, ...options }
+  const { consumerTag } = await channel.consume(queue, take, tagged)
   const bodies = async (count: number): Promise<string[]> => {
     await eventually(`${count} messages from ${queue}`, () => messages.length >= count)
     return messages.map((message) => message.content.toString())
