@@ -93,6 +93,11 @@ export function differingSettings(one?: SettingDigests, other?: SettingDigests):
 /** Fewer than three nodes survive no failure, and each node talks to each other one. */
 export const clusterSize = { min: 3, max: 15 } as const
 
+/** How many of these nodes are more than half. */
+export function majorityOf(nodes: readonly unknown[]): number {
+  return (nodes.length >> 1) + 1
+}
+
 export function zoneOf(tags: ProcessFacts['tags'] = []): string | undefined {
   return tags.find(([name]) => name === 'zone')?.[1] || undefined
 }
@@ -114,7 +119,7 @@ export function lowFollowers(members: readonly ClusterMember[]): string[] {
 export function shortageOfMajority(members: readonly ClusterMember[]): number {
   const heard = members.filter(({ role }) => role !== 'down')
   const shortages = heard.map(({ diskShortage = 0 }) => diskShortage).sort()
-  return shortages.slice(0, (members.length >> 1) + 1).at(-1) ?? 0
+  return shortages.slice(0, majorityOf(members)).at(-1) ?? 0
 }
 
 /** What an operator can make a node do. `spread` is about all nodes, and evens out how many groups they lead. */

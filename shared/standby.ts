@@ -64,6 +64,11 @@ export function describeLeftBehind({ since, messages, queueCount, queues }: Left
   return `${changes}. Messages among that: ${named.join(', ')}.`
 }
 
+/** As the API and the command line give a lag. Null if no copy is known. */
+export function lagSeconds(lagMs: number | undefined): number | null {
+  return lagMs === undefined ? null : Math.round(lagMs) / 1000
+}
+
 /** The names and help texts of the metrics, which both the primary and the standby have. */
 export const standbyMetrics = [
   {
@@ -77,6 +82,6 @@ export const standbyMetrics = [
     type: 'gauge',
     help: 'The standby has all that was confirmed until so long ago; +Inf if no copy is known',
     read: ({ lagMs }: Pick<StandbyStatus, 'lagMs'>): number =>
-      lagMs === undefined ? Number.POSITIVE_INFINITY : Math.round(lagMs) / 1000,
+      lagSeconds(lagMs) ?? Number.POSITIVE_INFINITY,
   },
 ] as const

@@ -1,7 +1,7 @@
 // The groups of shards of a cluster: who holds and leads each, and so where a queue is.
 
 import type { ClusterMember, Resizing } from '../../shared/cluster.ts'
-import { holdersAmong } from '../../shared/cluster.ts'
+import { holdersAmong, majorityOf } from '../../shared/cluster.ts'
 import { shardGroups } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { groupOfShard, registryGroup } from '../../shared/placement.ts'
@@ -74,7 +74,7 @@ function lacksMajority(
   stopped: ClusterMember,
   all: readonly ClusterMember[],
 ): boolean {
-  return working.filter((each) => each !== stopped).length <= all.length / 2
+  return working.filter((each) => each !== stopped).length < majorityOf(all)
 }
 
 /** `shard group 1`, `shard groups 1, 2`. */
@@ -117,9 +117,8 @@ export function holdersOf(host: HttpHost, queue: OnShard): Holder[] {
 export function isDown(host: HttpHost, queue: OnShard): boolean {
   if (leaderOf(host, queue) !== undefined) return false
   const holders = holdersAmong(host.members, groupOf(host, queue))
-  return (
-    holders.length > 0 && holders.filter(({ role }) => role !== 'down').length <= holders.length / 2
-  )
+  const up = holders.filter(({ role }) => role !== 'down')
+  return holders.length > 0 && up.length < majorityOf(holders)
 }
 
 /** The fields of a queue that say where it is. RabbitMQ's classic queues have no members. */

@@ -1,6 +1,7 @@
 // The standby at another site, as the main thread of this node knows it.
 
 import type { StandbyStatus } from '../../shared/standby.ts'
+import { lagSeconds } from '../../shared/standby.ts'
 import type { Api } from './api.ts'
 import type { Json } from './lists/list.ts'
 import { nodeName } from './node-name.ts'
@@ -15,7 +16,5 @@ export async function standbyOf({ host, settings }: Api): Promise<StandbyStatus 
 export async function standbyJson(api: Api): Promise<Json> {
   const standby = await standbyOf(api)
   if (standby === undefined) return {}
-  const { isConnected, lagMs } = standby
-  const lag = lagMs === undefined ? null : Math.round(lagMs) / 1000
-  return { standby: { connected: isConnected, lag_seconds: lag } }
+  return { standby: { connected: standby.isConnected, lag_seconds: lagSeconds(standby.lagMs) } }
 }

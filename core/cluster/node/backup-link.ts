@@ -9,7 +9,7 @@ import type { Socket } from 'node:net'
 import type { Capture, Source, SourceFile } from '../../node/backup/source.ts'
 import { connectToOwner } from '../../store/files/directory-lock.ts'
 import { scratchFolder } from '../../store/files/layout.ts'
-import { frameOf, readBytes, readFrame, writeFrame } from './frames.ts'
+import { frameOf, readFrame, skipGreeting, writeFrame } from './frames.ts'
 
 type Request =
   | { readonly ask: 'open' | 'pause' | 'capture' | 'end' }
@@ -60,8 +60,7 @@ export async function leaderSource(dataDir: string, group: number): Promise<Sour
     }
   }
   try {
-    // The owner of a socket greets with a line.
-    while (String(await receive(readBytes(socket, 1))) !== '\n');
+    await receive(skipGreeting(socket))
     const leader = await ask<string>(group)
     lost = `${leader} no longer leads shard group ${group}, or cannot be reached: run the backup again`
     await ask({ ask: 'open' })

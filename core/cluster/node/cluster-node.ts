@@ -12,7 +12,7 @@ import type {
   NodeAction,
   ProcessFacts,
 } from '../../../shared/cluster.ts'
-import { actionRefusal, movesTo } from '../../../shared/cluster.ts'
+import { actionRefusal, majorityOf, movesTo } from '../../../shared/cluster.ts'
 import type { ListeningAddress } from '../../../shared/listening-address.ts'
 import type { ErrorFields, Log } from '../../../shared/log.ts'
 import { createLog } from '../../../shared/log.ts'
@@ -240,7 +240,7 @@ export class ClusterNode {
         .alive(performance.now())
         .filter(({ cluster }) => (cluster?.clusterId ?? id) !== id)
       const text = `the data of this node is from another cluster than that of ${others.map(({ name }) => name).join(', ')}`
-      if (others.length > plan.members.nodes.length / 2)
+      if (others.length >= majorityOf(plan.members.nodes))
         onFatal(`${text}: check its data directory`)
       if (others.length > 0 && text !== logged)
         log.warn(`${text}, so it waits: start the other nodes, or empty the wrong data directory`)

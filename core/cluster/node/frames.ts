@@ -27,6 +27,11 @@ export async function readFrame<T>(socket: Duplex, bytesMax: number = frameBytes
   return unpack<T>(await readBytes(socket, size))
 }
 
+/** The owner of a folder's socket sends a line with its process id before any frame (see directory-lock.ts). */
+export async function skipGreeting(socket: Duplex): Promise<void> {
+  while (String(await readBytes(socket, 1)) !== '\n');
+}
+
 export function readBytes(socket: Duplex, size: number): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const look = (): void => {

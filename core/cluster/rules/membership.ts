@@ -2,6 +2,7 @@
 // still has the lease to serve clients. A wrong conclusion loses no data, which the fences see to (fence.ts).
 
 import type { ProcessFacts } from '../../../shared/cluster.ts'
+import { majorityOf } from '../../../shared/cluster.ts'
 import type { NodeFacts as DirectoryFacts } from '../../store/files/node-directory.ts'
 import { isBefore, isSame } from '../../store/format/feed-record.ts'
 import type { ReplicaHistory } from './epoch-ends.ts'
@@ -279,10 +280,6 @@ export class Membership {
     if (!isSame(one.position, other.position)) return isBefore(other.position, one.position)
     return this.holders.indexOf(one.name) < this.holders.indexOf(other.name)
   }
-}
-
-function majorityOf(names: readonly string[]): number {
-  return (names.length >> 1) + 1
 }
 
 function leadsOf({ leads = 0 }: NodeStatus): number {

@@ -2,14 +2,14 @@
 
 import { resolve } from 'node:path'
 import type { Config } from '../../../../shared/config/schema.ts'
-import { describeLeftBehind, describeReplacement } from '../../../../shared/standby.ts'
+import { describeLeftBehind, describeReplacement, lagSeconds } from '../../../../shared/standby.ts'
 import type { LoadedConfig } from '../../../node/config/load.ts'
 import { writeError } from '../../../node/logging/log-output.ts'
 import type { LinkedNode, StandbyLink } from '../../../node/supervisor/standby-link.ts'
 import type { ClusterStandbyLink, LinkedMember } from '../cluster-standby-link.ts'
 import { ClusterPrimary } from './cluster-primary.ts'
 import type { ControlAnswer, ControlRequest } from './control-socket.ts'
-import { askControl, secondsOf, serveControl } from './control-socket.ts'
+import { askControl, serveControl } from './control-socket.ts'
 import { stopOldPrimary } from './old-primary.ts'
 import type { PrimaryEnd } from './primary.ts'
 import { removeReplicas } from './promotion.ts'
@@ -88,7 +88,7 @@ async function describe(dataDir: string, end: Described | undefined): Promise<Co
   const facts: Record<string, unknown> = { role: 'primary' }
   const { promotion, left } = readState(dataDir) ?? {}
   if (promotion !== undefined) {
-    const [at, lag] = [new Date(promotion.at).toISOString(), secondsOf(promotion.lagMs)]
+    const [at, lag] = [new Date(promotion.at).toISOString(), lagSeconds(promotion.lagMs)]
     lines.push(
       `This node was a standby until ${at}, when it was promoted ${lag} s behind.`,
       left === undefined
@@ -103,7 +103,7 @@ async function describe(dataDir: string, end: Described | undefined): Promise<Co
     lines.push(describeReplacement(replacement))
     return { lines, facts: { ...facts, role: 'replaced', ...replacement } }
   }
-  const lag = standby.lagMs === undefined ? null : secondsOf(standby.lagMs)
+  const lag = lagSeconds(standby.lagMs)
   lines.push(
     `This node is a primary, and its standby is ${standby.isConnected ? '' : 'not '}connected.`,
     lag === null ? 'It knows of no complete copy there.' : `The lag is ${lag} s.`,

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net'
 import { connectToOwner, listenAsOwner } from '../../../store/files/directory-lock.ts'
 import { nodeDisk } from '../../../store/files/disk.ts'
 import { standbyFolder } from '../../../store/files/layout.ts'
-import { readBytes, readFrame, writeFrame } from '../frames.ts'
+import { readFrame, skipGreeting, writeFrame } from '../frames.ts'
 
 export type ControlRequest =
   { readonly op: 'status' } | { readonly op: 'promote'; readonly stopsPrimary: boolean }
@@ -48,8 +48,7 @@ export async function askControl(dataDir: string, request: ControlRequest): Prom
   try {
     const socket = connectToOwner(standbyFolder(dataDir)).on('error', () => {})
     await writeFrame(socket, request)
-    // The owner of such a socket greets with a line that has its process id.
-    while (String(await readBytes(socket, 1)) !== '\n');
+    await skipGreeting(socket)
     reply = await readFrame<Reply>(socket).finally(() => socket.destroy())
   } catch (error) {
     throw new Error(
@@ -58,8 +57,4 @@ export async function askControl(dataDir: string, request: ControlRequest): Prom
   }
   if ('error' in reply) throw new Error(reply.error)
   return reply
-}
-
-export function secondsOf(ms: number): number {
-  return Math.round(ms) / 1000
 }

@@ -3,6 +3,7 @@
 import { readdirSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Log } from '../../../../shared/log.ts'
+import { lagSeconds } from '../../../../shared/standby.ts'
 import type { LoadedConfig } from '../../../node/config/load.ts'
 import { writeError } from '../../../node/logging/log-output.ts'
 import { NodeLog } from '../../../node/logging/node-log.ts'
@@ -12,7 +13,7 @@ import { requireLock, unusableDirectory } from '../../../store/files/node-direct
 import { ask } from './channels.ts'
 import type { Primary } from './connection.ts'
 import type { ControlAnswer } from './control-socket.ts'
-import { secondsOf, serveControl } from './control-socket.ts'
+import { serveControl } from './control-socket.ts'
 import { Follower } from './follower.ts'
 import { serveMonitor } from './monitor.ts'
 import { brokerFiles, finishPromotion } from './promotion.ts'
@@ -87,7 +88,7 @@ async function followUntilPromoted(loaded: LoadedConfig, dataDir: string): Promi
 
 function describe(follower: Follower): ControlAnswer {
   const { isConnected, lagMs, activity } = follower.status()
-  const lag = lagMs === undefined ? null : secondsOf(lagMs)
+  const lag = lagSeconds(lagMs)
   return {
     lines: [
       `This node is a standby, and ${activity}.`,
@@ -122,7 +123,7 @@ async function promote(
   await finishPromotion(loaded, dataDir)
   const behind = hasAll
     ? 'It has every message that the primary has confirmed.'
-    : `It was ${secondsOf(lagMs)} s behind: it may lack what the primary has confirmed after ${new Date(ownClock).toISOString()}.`
+    : `It was ${lagSeconds(lagMs)} s behind: it may lack what the primary has confirmed after ${new Date(ownClock).toISOString()}.`
   log.warn(`this standby is promoted. ${behind}`)
   return {
     lines: [
@@ -132,7 +133,7 @@ async function promote(
         : 'The old primary has not answered that it stops. If it still runs, it takes publishes until this node reaches it, so keep clients away from it.',
     ],
     facts: {
-      lag_seconds: secondsOf(lagMs),
+      lag_seconds: lagSeconds(lagMs),
       complete_until: new Date(ownClock).toISOString(),
       primary_stopped: isStopped,
     },
