@@ -152,7 +152,7 @@ export class ClusterNode {
       ...parts,
       memberships: this.groups.map((group) => group.membership),
       status: () => this.first.status(performance.now()),
-      otherGroups: () => this.groups.slice(1).map((group) => group.ownStatus(performance.now())),
+      otherGroups: () => this.groups.slice(1).map((group) => group.report(performance.now())),
       isFollower: (name) =>
         this.groups.some(
           ({ broker }, group) =>

@@ -10,8 +10,8 @@ import { differingSettings } from '../../../shared/cluster.ts'
 import type { Log } from '../../../shared/log.ts'
 import type { ClusterClock } from '../rules/cluster-clock.ts'
 import { findNode } from '../rules/member-list.ts'
-import type { GroupStatus, Membership, NodeStatus } from '../rules/membership.ts'
-import { newsOf } from '../rules/membership.ts'
+import type { GroupReport, Membership, NodeStatus } from '../rules/membership.ts'
+import { newsOf, withoutReplica } from '../rules/membership.ts'
 import { AddressFinder } from './address-finder.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { readFrame, writeFrame } from './frames.ts'
@@ -28,7 +28,7 @@ export interface PingParts {
   readonly settings: SettingDigests
   /** The status of this node in the first group, and what differs in the others. */
   readonly status: () => NodeStatus
-  readonly otherGroups: () => readonly GroupStatus[]
+  readonly otherGroups: () => readonly GroupReport[]
   /** Whether this node leads a group that the other holds, or the registry. It then needs a lease, or the other's lag. */
   readonly isFollower: (name: string) => boolean
   /** Called for the status of any node, also of one that is not known as a member. */
@@ -38,7 +38,7 @@ export interface PingParts {
 
 interface Ping {
   readonly status: NodeStatus
-  readonly otherGroups: readonly GroupStatus[]
+  readonly otherGroups: readonly GroupReport[]
   /** The wall clock of the sender. */
   readonly time: number
   /** The time that the sender goes by. */
@@ -199,9 +199,10 @@ export class Pings {
     this.lastReceived.set(socket, read.status)
     const ping = this.newest(read)
     this.parts.onStatus(ping.status)
+    const [reports, now] = [[ping.status, ...ping.otherGroups], performance.now()]
     for (const [group, membership] of this.parts.memberships.entries())
-      membership.hear({ ...ping.status, ...ping.otherGroups[group - 1] }, performance.now(), sentAt)
-    const news = newsOf(ping.status, [ping.status, ...ping.otherGroups])
+      membership.hear({ ...ping.status, ...withoutReplica, ...reports[group] }, now, sentAt)
+    const news = newsOf(ping.status, reports)
     if (news !== this.news.get(ping.status.name)) this.parts.onNews()
     this.news.set(ping.status.name, news)
     for (const [name, address] of Object.entries(ping.addresses))

@@ -1,5 +1,5 @@
-// One group of shards on this node: its replica if the node holds one, who leads it, and the connections to that leader. Groups have their
-// own feeds and takeovers, so a node that dies interrupts only those that it has led.
+// One group of shards on this node: its replica if the node holds one, who leads it, and the connections to that
+// leader. Groups have their own feeds and takeovers, so a node that dies interrupts only those that it has led.
 
 import type { Socket } from 'node:net'
 import { join, relative } from 'node:path'
@@ -8,12 +8,11 @@ import { registryGroup } from '../../../shared/placement.ts'
 import { DataDirectoryError } from '../../store/files/node-directory.ts'
 import type { Survivors } from '../../store/files/thread-storage.ts'
 import type { BlockId } from '../../store/format/feed-record.ts'
-import { feedStart } from '../../store/format/feed-record.ts'
 import { lacksBlocks } from '../rules/epoch-ends.ts'
 import type { NodeAddress } from '../rules/member-list.ts'
 import { findNode, holdersOf } from '../rules/member-list.ts'
-import type { ClusterFacts, GroupStatus, NodeFacts, NodeStatus } from '../rules/membership.ts'
-import { Membership } from '../rules/membership.ts'
+import type { ClusterFacts, GroupReport, NodeFacts, NodeStatus } from '../rules/membership.ts'
+import { Membership, withoutReplica } from '../rules/membership.ts'
 import { countPassedBytes } from './buffer-garbage.ts'
 import type { ClientService } from './client-service.ts'
 import { markDiverged } from './divergence.ts'
@@ -135,22 +134,24 @@ export class ShardGroup {
   }
 
   status(now: number): NodeStatus {
-    return { ...this.parts.facts(now), ...this.ownStatus(now) }
+    return { ...this.parts.facts(now), ...withoutReplica, ...this.report(now) }
   }
 
-  ownStatus(now: number): GroupStatus {
-    const { leadership, replication } = this.held ?? {}
-    const { position = feedStart, epochEnds = [] } = replication ?? {}
+  report(now: number): GroupReport {
+    const leader = this.claimant(now)?.name
+    if (!this.membership.isHolder) return { leader }
+    if (this.held === undefined) return { leader, problem: this.problem(now) }
+    const { leadership, replication } = this.held
     return {
-      epoch: leadership?.epoch ?? 0,
+      epoch: leadership.epoch,
       serving: this.broker?.state === 'serving',
-      leader: this.claimant(now)?.name,
-      successor: leadership?.successor(now),
-      isPrepared: leadership?.standby?.isPrepared === true,
-      hasStandby: leadership?.standby !== undefined,
+      leader,
+      successor: leadership.successor(now),
+      isPrepared: leadership.standby?.isPrepared === true,
+      hasStandby: leadership.standby !== undefined,
       problem: this.problem(now),
-      position,
-      epochEnds,
+      position: replication.position,
+      epochEnds: replication.epochEnds,
       isEmpty: this.isEmpty,
     }
   }

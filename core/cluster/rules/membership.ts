@@ -4,7 +4,7 @@
 import type { ProcessFacts } from '../../../shared/cluster.ts'
 import { majorityOf } from '../../../shared/cluster.ts'
 import type { NodeFacts as DirectoryFacts } from '../../store/files/node-directory.ts'
-import { isBefore, isSame } from '../../store/format/feed-record.ts'
+import { feedStart, isBefore, isSame } from '../../store/format/feed-record.ts'
 import type { ReplicaHistory } from './epoch-ends.ts'
 import type { MemberList } from './member-list.ts'
 
@@ -72,6 +72,22 @@ export interface GroupStatus extends ReplicaHistory {
   readonly isEmpty: boolean
 }
 
+/** All that a node has to say of a group that it does not hold is whom it takes for the leader. */
+export type GroupReport = Partial<GroupStatus> & Pick<GroupStatus, 'leader'>
+
+/** What a report leaves out. */
+export const withoutReplica: Omit<GroupStatus, 'leader'> = {
+  epoch: 0,
+  serving: false,
+  successor: undefined,
+  isPrepared: false,
+  hasStandby: false,
+  problem: undefined,
+  position: feedStart,
+  epochEnds: [],
+  isEmpty: true,
+}
+
 interface Peer {
   status: NodeStatus
   heardAt: number
@@ -91,7 +107,7 @@ const unansweredTimeouts = 3
 export const lagMax = 1000
 
 /** The part of a node's status that must not wait for the next ping, or for the next regular look at it. */
-export function newsOf(node: NodeFacts, groups: readonly GroupStatus[]): string {
+export function newsOf(node: NodeFacts, groups: readonly GroupReport[]): string {
   const { drained, inService, gateways, isStopping } = node
   const ofGroups = groups.map(({ epoch, serving, leader, successor, isPrepared, problem }) => [
     epoch,
