@@ -11,10 +11,11 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Config } from '../../../shared/config/schema.ts'
+import { settings } from '../../../shared/config/schema.ts'
 import { serviceListeners } from '../../../shared/config/services.ts'
 import { printError, stopWithProcess } from '../../node/supervisor/node.ts'
 import { lockDirectory } from '../../store/files/directory-lock.ts'
@@ -36,6 +37,9 @@ interface TrialNode {
 }
 
 const rows = Object.values(serviceListeners).flat()
+const timeoutKey = 'cluster.failure_timeout'
+/** Each node talks to each other one. With the default timeout, one processor serves so many pairs. */
+const pairsPerProcessor = 15
 
 /** `config` has the settings of the command line, from which the ports are taken. */
 export async function tryCluster(
@@ -62,6 +66,7 @@ export async function tryCluster(
   const shared = [
     `cluster.nodes = ${hosts.map(nameOf).join(', ')}`,
     `cluster.secret = ${randomBytes(24).toString('hex')}`,
+    ...(set.some((line) => line.startsWith(timeoutKey)) ? [] : timeoutLines(length)),
     ...set.filter((line) => !isListener(line)),
   ]
   try {
@@ -90,6 +95,12 @@ export async function tryCluster(
     if (!stopChildren.signal.aborted) printError((error as Error).message)
     await end(1)
   }
+}
+
+/** Nodes that wait for a processor would take each other for dead, and their takeovers would never end. */
+function timeoutLines(nodes: number): string[] {
+  const factor = Math.ceil((nodes * (nodes - 1)) / (pairsPerProcessor * availableParallelism()))
+  return factor > 1 ? [`${timeoutKey} = ${factor * settings[timeoutKey].default}`] : []
 }
 
 function nameOf(host: string): string {
