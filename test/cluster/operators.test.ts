@@ -42,7 +42,7 @@ async function startCluster(...more: string[]): Promise<{ cluster: TestCluster; 
   return { cluster, load }
 }
 
-describe.runIf(isNightly)('operators', { timeout: 0 }, () => {
+describe.runIf(isNightly)('operators', () => {
   test('of two joins at the same time, each one that is accepted is carried out', async () => {
     const { cluster } = await startCluster()
     const founders = await cluster.healthy()
@@ -567,30 +567,26 @@ describe.runIf(isNightly)('operators', { timeout: 0 }, () => {
     })
   })
 
-  test('see all publishers blocked by the memory of one of several leaders, until its queue is purged', async () => {
-    const limit = 'vm_memory_high_watermark.absolute=900MB'
-    const { cluster } = await startCluster('cluster.leaders=3', limit)
-    const [first] = await cluster.spreadLeaders()
-    const life = lifeOfTest()
-    const connection = await connectAmqp(first.url, life)
+  test('see all publishers blocked by the memory of one of several leaders, until it has room', async () => {
+    const { cluster } = await startCluster('cluster.leaders=3')
+    const [first, other] = await cluster.spreadLeaders()
+    const connection = await connectAmqp(first.url, lifeOfTest())
     const channel = await connection.createConfirmChannel()
-    const fieldOf = async (path: string, field: string) =>
-      ((await (await first.api(path)).json()) as Record<string, unknown>)[field]
-    let [queue, node] = ['', first.name]
-    while (node === first.name) {
-      queue += 'q'
-      await channel.assertQueue(queue, { arguments: { 'x-queue-leader-locator': 'balanced' } })
-      node = String(await fieldOf(`/queues/%2F/${queue}`, 'node'))
-    }
+    // The queue is put into the group that the client's node leads.
+    await channel.assertQueue('jobs')
+    const watermark = `/nodes/${other.name}/settings/vm_memory_high_watermark.relative`
+    await first.api(watermark, 'PUT', { value: 0 })
+    const alarms = await cluster.until('the API shows the alarm', async () => {
+      const answer = await first.api('/health/checks/alarms')
+      return ((await answer.json()) as { alarms?: unknown }).alarms
+    })
+    expect(alarms).toEqual([{ node: other.name, resource: 'memory' }])
     const blocked = once(connection, 'blocked')
-    // Its group has a third of the watermark.
-    for (let i = 0; i < 450; i++) channel.sendToQueue(queue, Buffer.alloc(1e6))
+    channel.sendToQueue('jobs', Buffer.from('waits'))
     expect(await blocked).toEqual(['low on memory'])
-    const alarms = await cluster.until('the API shows the alarm', () =>
-      fieldOf('/health/checks/alarms', 'alarms'),
-    )
-    expect(alarms).toContainEqual({ node, resource: 'memory' })
-    await first.api(`/queues/%2F/${queue}/contents`, 'DELETE')
+    const unblocked = once(connection, 'unblocked')
+    await first.api(watermark, 'PUT', { value: 0.6 })
+    await unblocked
     await channel.waitForConfirms()
   })
 
