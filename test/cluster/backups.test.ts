@@ -23,7 +23,7 @@ function namesOf(prefix: string): string[] {
   )
 }
 
-describe.runIf(isNightly)('a cluster of five nodes', { timeout: 0 }, () => {
+describe.runIf(isNightly)('a cluster of five nodes', () => {
   let cluster: TestCluster
   const queues = namesOf('kept')
   beforeAll(async () => {

@@ -19,7 +19,7 @@ test('the mistake can be put into the build', () => {
   expect(() => confirmingTooEarly().remove()).not.toThrow()
 })
 
-test.runIf(isNightly)('a build that confirms too early is caught', { timeout: 0 }, async () => {
+test.runIf(isNightly)('a build that confirms too early is caught', async () => {
   const broken = confirmingTooEarly()
   const cluster = new TestCluster()
   const load = new Load(cluster, 50)

@@ -28,38 +28,32 @@ function configFor(nodes: readonly TestNode[], proxy: TestNode): string {
   return defaults + sections.join('')
 }
 
-test.runIf(isNightly)(
-  'a rolling restart behind HAProxy loses nothing',
-  { timeout: 0 },
-  async () => {
-    const cluster = new TestCluster()
-    const load = new Load(cluster, 20)
-    onTestFinished(() => load.stop().then(() => cluster.remove()))
-    const withHeaders = ['', 'mqtt.', 'stomp.', 'stream.'].map(
-      (each) => `${each}proxy_protocol=true`,
-    )
-    await cluster.plan({
-      hasDefaultTimeouts: true,
-      settings: ['trusted_proxies.1=127.0.0.1', ...withHeaders],
-    })
-    await cluster.start()
-    const nodes = await cluster.healthy()
-    const proxy = new TestNode('haproxy', '127.0.0.1', { ...nodes[0].ports }, '')
-    for (const protocol of protocols) proxy.ports[protocol] = await freePort()
-    const file = join(cluster.folder, 'haproxy.cfg')
-    writeFileSync(file, configFor(nodes, proxy))
-    const haproxy = spawn('haproxy', ['-db', '-n', '100', '-f', file], { stdio: 'inherit' })
-    onTestFinished(() => void haproxy.kill())
+test.runIf(isNightly)('a rolling restart behind HAProxy loses nothing', async () => {
+  const cluster = new TestCluster()
+  const load = new Load(cluster, 20)
+  onTestFinished(() => load.stop().then(() => cluster.remove()))
+  const withHeaders = ['', 'mqtt.', 'stomp.', 'stream.'].map((each) => `${each}proxy_protocol=true`)
+  await cluster.plan({
+    hasDefaultTimeouts: true,
+    settings: ['trusted_proxies.1=127.0.0.1', ...withHeaders],
+  })
+  await cluster.start()
+  const nodes = await cluster.healthy()
+  const proxy = new TestNode('haproxy', '127.0.0.1', { ...nodes[0].ports }, '')
+  for (const protocol of protocols) proxy.ports[protocol] = await freePort()
+  const file = join(cluster.folder, 'haproxy.cfg')
+  writeFileSync(file, configFor(nodes, proxy))
+  const haproxy = spawn('haproxy', ['-db', '-n', '100', '-f', file], { stdio: 'inherit' })
+  onTestFinished(() => void haproxy.kill())
 
-    load.proxy = proxy
-    await load.start([proxy])
-    for (const node of nodes) {
-      expect(await node.end('SIGTERM')).toBe(0)
-      await load.flows([proxy])
-      node.start()
-      await cluster.healthy()
-    }
-    expect(await load.check()).toEqual([])
-    console.log(`${load.confirmed} confirmed, none lost, ${load.duplicates} twice`)
-  },
-)
+  load.proxy = proxy
+  await load.start([proxy])
+  for (const node of nodes) {
+    expect(await node.end('SIGTERM')).toBe(0)
+    await load.flows([proxy])
+    node.start()
+    await cluster.healthy()
+  }
+  expect(await load.check()).toEqual([])
+  console.log(`${load.confirmed} confirmed, none lost, ${load.duplicates} twice`)
+})

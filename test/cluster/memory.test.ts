@@ -19,39 +19,35 @@ const mebibyte = 2 ** 20
 const [watermarkBytes, roundBytes] = [600 * mebibyte, 1200 * mebibyte]
 const queues = ['q1', 'q2', 'q3', 'q4']
 
-test.runIf(isNightly)('a cluster recovers from full memory', { timeout: 0 }, async () => {
+test.runIf(isNightly)('a cluster recovers from full memory', async () => {
   const cluster = await startCluster()
   for (let i = 0; i < rounds; i++) await new Round(cluster, firstSeed + i).run()
 })
 
-test.runIf(isNightly)(
-  'handing over one of several groups raises no alarm',
-  { timeout: 0 },
-  async () => {
-    const cluster = await startCluster('cluster.leaders=3')
-    const [leader] = await cluster.healthy()
-    await cluster.until('one node leads all groups', async () => {
-      await leader.api(`/nodes/${leader.name}/leadership`, 'PUT')
-      return (await cluster.leaders()).get(leader)?.length === 3
-    })
-    // A backlog that is gone leaves free slabs behind in the arena of its group.
-    const channel = await (await connectAmqp(leader.url, lifeOfTest())).createConfirmChannel()
-    for (let i = 0; i < 12; i++) {
-      const { queue } = await channel.assertQueue(`backlog${i}`)
-      for (let sent = 0; sent < 170 * mebibyte; sent += mebibyte) {
-        for (let part = 0; part < 16; part++)
-          channel.sendToQueue(queue, body.subarray(0, mebibyte / 16))
-        await channel.waitForConfirms()
-      }
-      await channel.purgeQueue(queue)
+test.runIf(isNightly)('handing over one of several groups raises no alarm', async () => {
+  const cluster = await startCluster('cluster.leaders=3')
+  const [leader] = await cluster.healthy()
+  await cluster.until('one node leads all groups', async () => {
+    await leader.api(`/nodes/${leader.name}/leadership`, 'PUT')
+    return (await cluster.leaders()).get(leader)?.length === 3
+  })
+  // A backlog that is gone leaves free slabs behind in the arena of its group.
+  const channel = await (await connectAmqp(leader.url, lifeOfTest())).createConfirmChannel()
+  for (let i = 0; i < 12; i++) {
+    const { queue } = await channel.assertQueue(`backlog${i}`)
+    for (let sent = 0; sent < 170 * mebibyte; sent += mebibyte) {
+      for (let part = 0; part < 16; part++)
+        channel.sendToQueue(queue, body.subarray(0, mebibyte / 16))
+      await channel.waitForConfirms()
     }
-    leader.output = ''
-    await cluster.spreadLeaders()
-    // The memory of the brokers that have ended is freed within this time.
-    await pause(4000)
-    expect(leader.output).not.toContain('memory alarm:')
-  },
-)
+    await channel.purgeQueue(queue)
+  }
+  leader.output = ''
+  await cluster.spreadLeaders()
+  // The memory of the brokers that have ended is freed within this time.
+  await pause(4000)
+  expect(leader.output).not.toContain('memory alarm:')
+})
 
 test.runIf(isNightly)('publishes that were held back arrive', async () => {
   const cluster = await startCluster('cluster.leaders=1')

@@ -16,7 +16,6 @@ const folder = fileURLToPath(new URL('./versions/', import.meta.url))
 
 test.runIf(isNightly).each(readdirSync(folder))(
   'all nodes restore a backup of %s with three groups, and none copies the data',
-  { timeout: 0 },
   async (archive) => {
     const cluster = new TestCluster()
     showLogsOnFailure(cluster, 80)

@@ -19,7 +19,6 @@ async function restartAs(build: string, node: TestNode): Promise<void> {
 
 test.runIf(oldMain)(
   'nodes of the two versions refuse each other, and an upgrade node by node loses nothing',
-  { timeout: 0 },
   async () => {
     const cluster = new TestCluster()
     const load = new Load(cluster, 300)

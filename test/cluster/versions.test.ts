@@ -40,7 +40,7 @@ function moveToFreePorts({ nodes }: TestCluster): void {
   }
 }
 
-test.runIf(recording)('records the data directories of a cluster', { timeout: 0 }, async () => {
+test.runIf(recording)('records the data directories of a cluster', async () => {
   const { archive, main } = recording as NonNullable<typeof recording>
   const cluster = await plan(things.firstSettings, main)
   await cluster.start()
@@ -51,25 +51,21 @@ test.runIf(recording)('records the data directories of a cluster', { timeout: 0 
   archiveTo(join(folder, archive), cluster.folder)
 })
 
-test.runIf(hasNatsServer()).each(readdirSync(folder))(
-  'opens %s',
-  { timeout: 0 },
-  async (archive) => {
-    const cluster = await plan([])
-    unpackTo(cluster.folder, join(folder, archive))
-    moveToFreePorts(cluster)
-    await cluster.start()
-    if (isNightly) {
-      // It can grow, and the new nodes then have all that the first one had.
-      for (const letter of 'de') await cluster.join(letter)
-      await cluster.holders()
-      await cluster.leave(cluster.nodes[0] as TestNode)
-      const counts = [...(await cluster.holders()).values()].map(({ length }) => length)
-      expect(counts.sort()).toEqual([1, 1, 2, 2])
-    }
-    const [, follower] = await cluster.healthy()
-    await things.expectDefinitions(brokerOf(follower))
-    await things.expectMessages(brokerOf(follower))
-    expect(cluster.logs().filter((line) => line.includes('[error]'))).toEqual([])
-  },
-)
+test.runIf(hasNatsServer()).each(readdirSync(folder))('opens %s', async (archive) => {
+  const cluster = await plan([])
+  unpackTo(cluster.folder, join(folder, archive))
+  moveToFreePorts(cluster)
+  await cluster.start()
+  if (isNightly) {
+    // It can grow, and the new nodes then have all that the first one had.
+    for (const letter of 'de') await cluster.join(letter)
+    await cluster.holders()
+    await cluster.leave(cluster.nodes[0] as TestNode)
+    const counts = [...(await cluster.holders()).values()].map(({ length }) => length)
+    expect(counts.sort()).toEqual([1, 1, 2, 2])
+  }
+  const [, follower] = await cluster.healthy()
+  await things.expectDefinitions(brokerOf(follower))
+  await things.expectMessages(brokerOf(follower))
+  expect(cluster.logs().filter((line) => line.includes('[error]'))).toEqual([])
+})
