@@ -8,7 +8,7 @@ import { median, medianRatio, spread } from '../runner/statistics.ts'
 import type { Metric } from '../scenarios/scenario.ts'
 import { startRabbitmqCluster, startWarrenCluster } from './clusters.ts'
 import type { Subject } from './rows.ts'
-import { load, rows } from './rows.ts'
+import { loadAllNodes, rows } from './rows.ts'
 
 export type ClusterRun = {
   readonly only: RegExp
@@ -48,8 +48,9 @@ export async function measureClusters(run: ClusterRun, progress: Progress): Prom
     results: [],
   }))
   try {
+    // Each node has its own code to compile.
     if (warmup > 0)
-      for (const cluster of clusters) await load(cluster, { size: 1024, seconds: warmup })
+      for (const cluster of clusters) await loadAllNodes({ ...cluster, seconds: warmup })
     const measured: Row[] = []
     const failures: Failure[] = []
     for (const name of Object.keys(rows).filter((each) => run.only.test(each))) {

@@ -27,7 +27,7 @@ export type Subject = Cluster & {
 }
 
 /** Unless `options` name another node, the clients are on the one that leads their queue. */
-export async function load(cluster: Subject, options: Partial<LoadOptions>): Promise<LoadResult> {
+async function load(cluster: Subject, options: Partial<LoadOptions>): Promise<LoadResult> {
   const [leader] = (await cluster.leaderFirst()) as [Broker]
   const shape = { queueType: 'quorum', persistent: true, confirm: 1000, ack: '100', prefetch: 1000 }
   const [brokerPid = 0, ...others] = cluster.nodes.map((node) => node.pid?.())
@@ -70,7 +70,7 @@ async function streamOnFollower(cluster: Subject, consumers: number): Promise<nu
 }
 
 /** Each node has a publisher and a consumer of one queue, which it leads if it leads any. */
-async function loadAllNodes(cluster: Subject): Promise<{ perS: number; busiestUs: number }> {
+export async function loadAllNodes(cluster: Subject): Promise<{ perS: number; busiestUs: number }> {
   const nodes = await cluster.leaderFirst()
   const runs = await Promise.all(nodes.map((node) => cluster.runOn(node)))
   const before = nodes.map(processorUs)
